@@ -21,6 +21,7 @@ import {
   createTestBackend,
   type TestBackend,
 } from '../support/backend.ts';
+import { collect } from '../support/collect.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
@@ -56,11 +57,7 @@ const textMetadata = { contentType: 'text/plain' };
 const failedResponse = { batchItemFailures: [{ itemIdentifier: 'A1' }] };
 const errorCode = (error: unknown) => (isFailure(error) ? error.code : String(error));
 
-async function listKeys(backend: Backend): Promise<string[]> {
-  const found: string[] = [];
-  for await (const key of backend.bucket.list('')) found.push(key);
-  return found;
-}
+const listKeys = (backend: Backend) => collect(backend.bucket.list(''));
 
 describe('an invocation that resumes after its timeout, before its timers fire', () => {
   it('sends no request of the job and does not complete it', async () => {

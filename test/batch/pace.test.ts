@@ -11,8 +11,7 @@ import {
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
-
-const countTo = (length: number) => Array.from({ length }, (_, index) => index);
+import { range } from '../support/tasks.ts';
 
 /** Each body is the message's duration in seconds. */
 async function startReports(settings: { concurrency?: number } = {}) {
@@ -36,7 +35,7 @@ async function startReports(settings: { concurrency?: number } = {}) {
 describe('messages that take a large part of the timeout', () => {
   it('start once each', async () => {
     await using local = await startReports();
-    for (const _ of countTo(12)) await local.reports.send(40, { group: 'A' });
+    for (const _ of range(12)) await local.reports.send(40, { group: 'A' });
 
     await local.runUntilIdle();
 
@@ -65,7 +64,7 @@ describe('messages that take a large part of the timeout', () => {
   it('do not hold back the quick messages of a group that runs beside them', async () => {
     await using local = await startReports();
     await local.reports.send(35, { group: 'A' });
-    for (const _ of countTo(9)) await local.reports.send(6, { group: 'B' });
+    for (const _ of range(9)) await local.reports.send(6, { group: 'B' });
 
     await local.runUntilIdle();
 
@@ -89,7 +88,7 @@ async function startExports(part: Duration, parts: number, limits: AttemptSettin
         await writeFile(name, 'rows', { contentType: 'text/plain' });
       }
       if (parts === 1) await work('all');
-      else for (const index of countTo(parts)) await step(`${index}`, () => work(`${index}`));
+      else for (const index of range(parts)) await step(`${index}`, () => work(`${index}`));
     },
   });
   const local: LocalEnvironment = await startLocal({ jobs: [job] });
@@ -101,8 +100,7 @@ describe('jobs and steps that take a large part of the timeout', () => {
     '50 jobs of 40 seconds start 50 times with the limits %j',
     async (limits) => {
       await using local = await startExports(seconds(40), 1, limits);
-      for (const key of countTo(50))
-        await local.jobs.submit(local.job, { key: `${key}`, input: {} });
+      for (const key of range(50)) await local.jobs.submit(local.job, { key: `${key}`, input: {} });
 
       await local.runUntilIdle();
 

@@ -9,6 +9,7 @@ import {
   createSqsEvent,
   type TestBackend,
 } from '../support/backend.ts';
+import { collect } from '../support/collect.ts';
 import { type countJob, runRelay, runTimer } from '../support/count-job.ts';
 
 export type CountJob = ReturnType<typeof countJob>;
@@ -43,8 +44,4 @@ export async function deliverLastCommand(backend: TestBackend, job: Job, timeout
   return createHandlerOn(job, backend)(createSqsEvent(record), createContext(backend, timeout));
 }
 
-export async function listKeys(bucket: Bucket, prefix = 'results/'): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const key of bucket.list(prefix)) keys.push(key);
-  return keys;
-}
+export const listKeys = (bucket: Bucket, prefix = 'results/') => collect(bucket.list(prefix));

@@ -1,13 +1,7 @@
 import type { Duration } from '../../lib/core/time.ts';
-import { addDuration } from '../../lib/core/time.ts';
 import type { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
+import { advanceTo } from '../support/sqs-events.ts';
 
 /** Advances the clock, and lets pending promises run after each alarm. */
-export async function advanceClock(clock: VirtualClock, duration: Duration): Promise<void> {
-  const end = addDuration(clock.now(), duration);
-  do await flushPromises();
-  while (clock.step(end));
-  await flushPromises();
-}
-
-export const flushPromises = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+export const advanceClock = (clock: VirtualClock, duration: Duration): Promise<void> =>
+  advanceTo(clock, clock.now() + duration);

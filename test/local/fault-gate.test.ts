@@ -3,7 +3,7 @@ import { FaultGate } from '../../lib/local/faults/fault-gate.ts';
 import { FaultInjector } from '../../lib/local/faults/faults.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
-import { flushPromises } from './clocks.ts';
+import { flushPromises } from '../support/sqs-events.ts';
 
 function createGate() {
   const faults = new FaultInjector(new VirtualClock(testTime(0)));

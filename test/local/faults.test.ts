@@ -15,6 +15,7 @@ import {
 import { FaultInjector, type FaultTarget, type Service } from '../../lib/local/faults/faults.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { createTestBackend } from '../support/backend.ts';
+import { collect } from '../support/collect.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceSync } from './queues.ts';
 
@@ -57,12 +58,6 @@ async function settles(call: Promise<unknown>): Promise<boolean> {
   call.then(settle, settle);
   await new Promise((resolve) => setImmediate(resolve));
   return hasSettled;
-}
-
-async function collect<T>(items: AsyncIterable<T>): Promise<readonly T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
 }
 
 async function* bytes(): AsyncGenerator<Uint8Array> {

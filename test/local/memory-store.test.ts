@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Key, Row, Write } from '../../lib/core/ports/store.ts';
 import { jobIndexes } from '../../lib/core/resources/resources.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { collect } from '../support/contract/store.contract.ts';
+import { collect } from '../support/collect.ts';
 
 const limit = 400 * 1024;
 

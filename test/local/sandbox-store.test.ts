@@ -10,7 +10,8 @@ import { type Effect, recordEffects } from '../../lib/local/recorder.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { createTestBackend } from '../support/backend.ts';
-import { advanceClock, flushPromises } from './clocks.ts';
+import { flushPromises } from '../support/sqs-events.ts';
+import { advanceClock } from './clocks.ts';
 
 const absent: Condition = { kind: 'absent', guard: 'new' };
 const present: Condition = { kind: 'present', guard: 'known' };

@@ -10,7 +10,8 @@ import { ChangeStream } from '../../lib/local/dynamodb/change-stream.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
-import { advanceClock, flushPromises } from './clocks.ts';
+import { flushPromises } from '../support/sqs-events.ts';
+import { advanceClock } from './clocks.ts';
 
 type Respond = (names: readonly string[], event: DynamoDBStreamEvent) => unknown;
 

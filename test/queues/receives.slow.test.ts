@@ -12,8 +12,7 @@ import {
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queues/options.ts';
 import { createQueueHandler, defineQueues, type HandlerFactory } from '../support/queues.ts';
-
-const countTo = (length: number) => Array.from({ length }, (_, index) => index);
+import { range } from '../support/tasks.ts';
 
 interface Video {
   /** How long each try takes. */
@@ -87,7 +86,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
 
     expect(await local.runUntilIdle({ timeout: hours(5) })).toEqual({ kind: 'idle' });
 
-    expect(local.processed).toEqual(countTo(12));
+    expect(local.processed).toEqual(range(12));
   });
 
   it('a message that polls for hours slows down instead of using up its receives', async () => {
@@ -97,7 +96,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
 
     expect(local.processed).toEqual([0, 1]);
     const [first = 0, ...later] = local.tries[0] ?? [];
-    expect(later.slice(0, 400)).toEqual(countTo(400).map((n) => first + seconds(5 * (n + 1))));
+    expect(later.slice(0, 400)).toEqual(range(400).map((n) => first + seconds(5 * (n + 1))));
   });
 
   it.each([5, 6, 10])(
@@ -108,7 +107,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
 
       await local.runUntilIdle();
 
-      expect(local.processed).toEqual(countTo(10));
+      expect(local.processed).toEqual(range(10));
     },
   );
 
@@ -121,7 +120,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
 
       await local.runUntilIdle();
 
-      expect(local.processed).toEqual(countTo(10));
+      expect(local.processed).toEqual(range(10));
       expect(local.tries.flat()).toHaveLength(10);
     },
   );
@@ -135,7 +134,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
 
       await local.runUntilIdle();
 
-      expect(local.processed.toSorted()).toEqual(countTo(10));
+      expect(local.processed.toSorted()).toEqual(range(10));
       expect(local.videos.deadLetters()).toEqual([]);
     },
   );
@@ -208,7 +207,7 @@ it('the suspects of a container do not use up their receives while they take tur
     runOn: 'container',
     maxReceiveCount: 10,
   });
-  for (const body of countTo(10)) await local.queue('videos').send(body);
+  for (const body of range(10)) await local.queue('videos').send(body);
 
   await local.runUntilIdle();
 
@@ -225,7 +224,7 @@ describe('a container with a fifoHandler', () => {
 
       await local.runUntilIdle();
 
-      expect(local.processed).toEqual(countTo(6));
+      expect(local.processed).toEqual(range(6));
       expect(local.tries.flat()).toHaveLength(6);
     },
   );

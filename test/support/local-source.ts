@@ -1,4 +1,4 @@
-import { assembleParts } from '../../lib/local/assemble.ts';
+import { assembleParts, type SimulationHooks } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
 import { createCatalog } from '../../lib/plan/catalog.ts';
@@ -12,8 +12,11 @@ import type { Source } from '../../lib/tools/operations/source.ts';
  *
  * It calls the two halves of `startLocal` itself, because the console also needs the queues and the store inside.
  */
-export function startLocalSource(settings: LocalSettings<string, 'manual'>) {
-  const parts = assembleParts(settings);
+export function startLocalSource(
+  settings: LocalSettings<string, 'manual'>,
+  hooks?: SimulationHooks,
+) {
+  const parts = assembleParts(settings, hooks);
   const local = startEnvironment<string>(parts);
   const { store, queueWorkers } = parts;
   const source: Source = {
@@ -31,5 +34,5 @@ export function startLocalSource(settings: LocalSettings<string, 'manual'>) {
     listQueues: () => [...queueWorkers.values()].map(({ queue }) => queue),
   };
   const dev = { getSource: () => source, canWrite: true, memory } satisfies ConsoleSource;
-  return { local, store, dev };
+  return { local, parts, store, source, dev };
 }

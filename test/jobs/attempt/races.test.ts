@@ -185,9 +185,7 @@ describe('an upload that is running at the deadline', () => {
       reason: 'retry',
       mayHaveOrphans: true,
     });
-    const keys: string[] = [];
-    for await (const key of backend.bucket.list('results/')) keys.push(key);
-    expect(keys).toEqual([]);
+    expect(backend.bucket.keys('results/')).toEqual([]);
   });
 });
 

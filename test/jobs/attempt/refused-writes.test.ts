@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../../lib/backend.ts';
-import type { Row, Write } from '../../../lib/core/ports/store.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
 import { createJobs, minutes, type TelemetryEvent } from '../../../lib/index.ts';
 import { buildRefusalWrite } from '../../../lib/jobs/row/history.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
@@ -11,6 +11,7 @@ import {
   createTestBackend,
   type TestBackend,
 } from '../../support/backend.ts';
+import { collect } from '../../support/collect.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
@@ -52,11 +53,8 @@ describe('the record of a refused write', () => {
   });
 });
 
-async function readMessagesTable({ backend }: LocalEnvironment): Promise<Row[]> {
-  const rows: Row[] = [];
-  for await (const row of backend.store.scan('messages')) rows.push(row);
-  return rows;
-}
+const readMessagesTable = ({ backend }: LocalEnvironment) =>
+  collect(backend.store.scan('messages'));
 
 /** Freezes a worker before its completion, and thaws it after another worker has completed the job. */
 async function runStaleWorker(

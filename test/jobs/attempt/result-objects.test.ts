@@ -12,13 +12,10 @@ import {
 import { createJobId, type JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { inputPrefix } from '../../../lib/jobs/row/stored-input.ts';
 import { createTestBackend } from '../../support/backend.ts';
+import { collect } from '../../support/collect.ts';
 import { runningJob } from '../../support/job-rows.ts';
 
-async function read(data: unknown): Promise<Uint8Array[]> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of encodeChunks(data as string, async () => {})) chunks.push(chunk);
-  return chunks;
-}
+const read = (data: unknown) => collect(encodeChunks(data as string, async () => {}));
 
 describe('the data of an upload', () => {
   it.each([

@@ -1,11 +1,12 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
-import type { Change, Key, Row } from '../../../lib/core/ports/store.ts';
+import type { Change, Key } from '../../../lib/core/ports/store.ts';
 import { type Duration, days, defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
 import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
+import { collect } from '../../support/collect.ts';
 
 /** Holds its group's turn until it gets a notification. */
 const payout = defineJob({
@@ -27,11 +28,7 @@ const note = defineJob({
 
 const keyOf = (name: string, key: string) => jobRowKey(createJobId(name, key));
 
-async function scan({ backend }: LocalEnvironment): Promise<readonly Row[]> {
-  const rows: Row[] = [];
-  for await (const row of backend.store.scan('jobs')) rows.push(row);
-  return rows;
-}
+const scan = ({ backend }: LocalEnvironment) => collect(backend.store.scan('jobs'));
 
 const edit = ({ backend }: LocalEnvironment, key: Key, change: Change) =>
   backend.store.commit([{ table: 'jobs', key, when: [], ...change }]);

@@ -5,14 +5,11 @@ import { handler as api } from '../../../functions/export/api.ts';
 import { catalogue } from '../../../functions/export/catalogue.ts';
 import { exportJob } from '../../../functions/export/job.ts';
 import wrap, { addMiddleware, aws, log } from '../../../functions/lambda.ts';
+import { captureJsonLines } from '../../support/capture-json-lines.ts';
 
-let output: string[];
+const readLines = captureJsonLines();
 
 beforeEach(() => {
-  output = [];
-  const capture = (line: string | Uint8Array) => output.push(String(line)) > 0;
-  vi.spyOn(process.stdout, 'write').mockImplementation(capture);
-  vi.spyOn(process.stderr, 'write').mockImplementation(capture);
   const queue = 'https://sqs.example.com/queue.fifo';
   vi.stubEnv('LANEKEEPER_TABLES', '{"jobs":"jobs","messages":"messages","catalogue":"catalogue"}');
   vi.stubEnv('LANEKEEPER_BUCKET', 'results');
@@ -20,7 +17,6 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  vi.restoreAllMocks();
   vi.unstubAllEnvs();
 });
 
@@ -40,7 +36,7 @@ describe('a Lambda function of the sample', () => {
 
     await handler({}, createContext());
 
-    expect(output.map((line) => JSON.parse(line)).filter(({ level }) => level)).toMatchObject([
+    expect(readLines().filter(({ level }) => level)).toMatchObject([
       {
         level: 'WARN',
         service: 'shop',
@@ -57,7 +53,7 @@ describe('a Lambda function of the sample', () => {
 
     await addMiddleware(async () => {})({ body: 'private' }, createContext());
 
-    expect(output).toEqual([]);
+    expect(readLines()).toEqual([]);
   });
 
   it("passes on the handler's error", async () => {

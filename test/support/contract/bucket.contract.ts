@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Bucket, readText } from '../../../lib/core/ports/bucket.ts';
 import { days, seconds } from '../../../lib/core/time.ts';
+import { collect } from '../collect.ts';
 
 export interface BucketFixture {
   readonly bucket: Bucket;
@@ -270,8 +271,4 @@ export function bucketContract(name: string, open: () => Promise<BucketFixture>)
   });
 }
 
-async function listKeys(bucket: Bucket, prefix: string): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const key of bucket.list(prefix)) keys.push(key);
-  return keys;
-}
+const listKeys = (bucket: Bucket, prefix: string) => collect(bucket.list(prefix));

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Row, RowQuery, Store } from '../../../lib/core/ports/store.ts';
-import { collect, type StoreFixture } from './store.contract.ts';
+import type { Row, RowQuery } from '../../../lib/core/ports/store.ts';
+import { collect } from '../collect.ts';
+import type { StoreFixture } from './store.contract.ts';
 
 /** The tests for the pages, directions and indexes of a {@link Store}'s queries. Each test uses its own keys. */
 export function queryContract(name: string, open: () => Promise<StoreFixture>): void {

@@ -3,6 +3,7 @@ import { isFailure } from '../../../lib/core/failures/failure.ts';
 import type { Condition, Row, RowQuery, Store, Write } from '../../../lib/core/ports/store.ts';
 import type { PrimaryKey } from '../../../lib/core/ports/table.ts';
 import type { Json } from '../../../lib/core/values/json.ts';
+import { collect } from '../collect.ts';
 
 /** One call of a store, on keys that are relative to a prefix. */
 export type StoreCall =
@@ -220,12 +221,6 @@ function prefixWrite(item: Write, rowKey: PrimaryKey, prefix: string): Write {
   if (item.kind === 'put') return { ...item, key: rowKey, fields: prefixShard(item.fields as Row) };
   if (item.kind !== 'update' || item.set === undefined) return { ...item, key: rowKey };
   return { ...item, key: rowKey, set: prefixShard(item.set as Row) };
-}
-
-async function collect(rows: AsyncIterable<Row>): Promise<readonly Row[]> {
-  const found: Row[] = [];
-  for await (const row of rows) found.push(row);
-  return found;
 }
 
 const sortRows = (rows: readonly Row[]): readonly Row[] =>

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Condition, Key, Row, Store, Write } from '../../../lib/core/ports/store.ts';
 import { LongDecimal } from '../../../lib/core/values/dynamodb-number.ts';
+import { collect } from '../collect.ts';
 
 /** A store with the tables `own` and `jobs`. The second has the indexes of `jobIndexes`. */
 export interface StoreFixture {
@@ -508,9 +509,3 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
 }
 
 const closedScope = { isOpen: () => false };
-
-export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}

@@ -1,5 +1,4 @@
 import { EventEmitter, once } from 'node:events';
-import type { Context } from 'aws-lambda';
 import type { JobId } from '../../../lib/core/ids.ts';
 import { addDuration, subtractDuration } from '../../../lib/core/time.ts';
 import { type Backend, createJobs, type JobView, minutes, permanent } from '../../../lib/index.ts';
@@ -7,6 +6,7 @@ import { historyKey } from '../../../lib/jobs/row/history.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { followUpJob, readCommandRecord } from '../../aws/support/command-record.ts';
+import { context } from '../../aws/support/fixtures.ts';
 import { createTestResources } from '../../aws/support/resources.ts';
 import { createSqsEvent } from '../../support/backend.ts';
 import { deploymentEnv, runCli } from '../../support/cli.ts';
@@ -20,11 +20,6 @@ export async function createCliDeployment() {
   const lanekeeper = (...args: readonly string[]) => runCli(args, { env });
   return { backend, settings, lanekeeper };
 }
-
-const context = {
-  awsRequestId: 'request',
-  getRemainingTimeInMillis: () => 60_000,
-} as Context;
 
 const writeNumber: CountRun = async (job) => {
   const result = await job.writeFile('n.txt', String(job.input.n), { contentType: 'text/plain' });

@@ -12,7 +12,7 @@ import { addDuration, minutes } from '../../../lib/core/time.ts';
 import { createJobs, defineJob } from '../../../lib/index.ts';
 import { planQueue } from '../../../lib/plan/topology.ts';
 import { drainQueue } from '../../local/queues.ts';
-import { collect } from '../../support/contract/store.contract.ts';
+import { collect } from '../../support/collect.ts';
 import { createSqsClient, openBackend, serveServices } from './services.ts';
 
 const served = await serveServices();

@@ -2,6 +2,7 @@
  * A shop in memory, and what can go wrong in it. An incident has a cause and a repair, so a test can look at the alarms,
  * the overview or a page in between.
  */
+
 import * as v from 'valibot';
 import { expect } from 'vitest';
 import {
@@ -14,10 +15,7 @@ import {
   minutes,
   permanent,
 } from '../../../lib/index.ts';
-import { assembleParts, type SimulationHooks } from '../../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../../lib/local/sqs/memory-queue-admin.ts';
-import { startEnvironment } from '../../../lib/local/start-local.ts';
-import { createCatalog } from '../../../lib/plan/catalog.ts';
+import type { SimulationHooks } from '../../../lib/local/assemble.ts';
 import type { Outcome } from '../../../lib/tools/operations/action.ts';
 import { applyJobAction } from '../../../lib/tools/operations/jobs/actions/actions.ts';
 import {
@@ -27,6 +25,7 @@ import {
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { applyMessageAction } from '../../../lib/tools/operations/queues/failing-messages.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 
 /** What the shop's code, its partners or AWS do at the moment. */
 type Trouble =
@@ -123,16 +122,9 @@ export type Shop = ReturnType<typeof startShop>;
 export function startShop(hooks: SimulationHooks = {}) {
   const troubles = new Set<Trouble>();
   const definitions = defineShop(troubles);
-  const parts = assembleParts({ ...definitions.config, now: new Date('2026-01-01T08:54Z') }, hooks);
-  const local = startEnvironment<never>(parts);
-  const source: Source = {
-    kind: 'dev',
-    name: 'shop',
-    backend: local.backend,
-    queues: createMemoryQueueAdmin(() => parts.queueWorkers.values()),
-    catalog: createCatalog(parts.topology),
-    commandOptions: [],
-  };
+  const settings = { ...definitions.config, now: new Date('2026-01-01T08:54Z') };
+  const { local, parts, source: ofDev } = startLocalSource(settings, hooks);
+  const source: Source = { ...ofDev, name: 'shop', checks: undefined };
 
   const { events } = parts.sqs;
   const publish = events.send.bind(events);

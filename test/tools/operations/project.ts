@@ -13,18 +13,15 @@ import {
   transient,
 } from '../../../lib/index.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
-import { assembleParts } from '../../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../../lib/local/sqs/memory-queue-admin.ts';
-import { type LocalSettings, startEnvironment } from '../../../lib/local/start-local.ts';
-import { createCatalog } from '../../../lib/plan/catalog.ts';
+import type { LocalSettings } from '../../../lib/local/start-local.ts';
 import { applyJobAction } from '../../../lib/tools/operations/jobs/actions/actions.ts';
 import type { JobAction, Offer } from '../../../lib/tools/operations/jobs/actions/requests.ts';
-import { createJobChecks } from '../../../lib/tools/operations/jobs/checks.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
 import type { Section } from '../../../lib/tools/operations/section.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { formatText, type Text } from '../../../lib/tools/operations/text.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 
 /** Every job puts this into all its data that may be personal. */
 export const secret = 'DE89-3704';
@@ -82,28 +79,24 @@ let work = async (_signal: AbortSignal) => {};
 /** Starts jobs in memory, as a source that calls itself the deployment `shop`. */
 export function startProject(settings: LocalSettings<never, 'manual'> = {}) {
   const config = { jobs: [payout, transfer], ...settings };
-  const parts = assembleParts(config);
-  const local = startEnvironment(parts);
+  const { local, store, source: ofDev } = startLocalSource(config);
   onTestFinished(() => local[Symbol.asyncDispose]() as Promise<void>);
   work = async (signal) => {
     await local.clock.sleep(minutes(10), signal);
     signal.throwIfAborted();
   };
   const source: Source = {
+    ...ofDev,
     kind: 'deployment',
     name: 'shop',
     commandOptions: ['--stack', 'shop'],
-    backend: local.backend,
-    queues: createMemoryQueueAdmin(() => parts.queueWorkers.values()),
-    catalog: createCatalog(parts.topology),
-    checks: createJobChecks(config.jobs),
   };
   const settle = () => local.clock.advance(seconds(2));
   const read = (key: string, job: Job = payout) => readJob(source, createJobId(job.name, key));
   return {
     local,
     source,
-    store: parts.store,
+    store,
     settle,
     read,
     async submit(

@@ -1,13 +1,10 @@
 import * as z from 'zod';
 import { seconds } from '../../../lib/core/time.ts';
 import { defineJob, defineQueue, permanent } from '../../../lib/index.ts';
-import { assembleParts } from '../../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../../lib/local/sqs/memory-queue-admin.ts';
-import { startEnvironment } from '../../../lib/local/start-local.ts';
-import { createCatalog } from '../../../lib/plan/catalog.ts';
 import type { Alert } from '../../../lib/tools/operations/alert.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 
 export const report = defineJob({
   name: 'report',
@@ -33,14 +30,12 @@ export function startShop() {
     jobs: [report],
     queues: [define('webhooks'), define('mails')],
   };
-  const parts = assembleParts(config);
-  const local = startEnvironment<string>(parts);
+  const { local, parts, source: ofDev } = startLocalSource(config);
   const source: Source = {
+    ...ofDev,
     kind: 'deployment',
     name: 'shop',
-    backend: local.backend,
-    queues: createMemoryQueueAdmin(() => parts.queueWorkers.values()),
-    catalog: createCatalog(parts.topology),
+    checks: undefined,
     commandOptions: ['--stack', 'shop'],
   };
   const work = () => local.clock.advance(seconds(1));
