@@ -168,15 +168,15 @@ describe('the sentence on a job', () => {
     local.faults.outage('lambda', hours(1));
     local.faults.outage('timer', hours(1));
     await submit('queued', 'succeed', { seller: 'bob' });
-    await local.clock.advance(minutes(20));
+    await local.clock.advance(minutes(13));
 
     expect(toWords((await read('queued')).sentence)).toContain(
-      'No worker has taken it for 20 min, so look for a paused queue',
+      'No worker has taken it for 13 min, so look for a paused queue',
     );
     expect(toWords((await read('retrying')).sentence)).toContain(
-      'It should have continued 10 min ago, so check that the timer runs.',
+      'It should have continued 3 min ago, so check that the timer runs.',
     );
-    expect(toWords((await read('retrying')).job.activity)).toMatch(/^Retries 10 min late, after/);
+    expect(toWords((await read('retrying')).job.activity)).toMatch(/^Retries 3 min late, after/);
   });
 
   it('says that nothing runs a job whose name was removed from the config', async () => {

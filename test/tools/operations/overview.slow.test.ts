@@ -177,10 +177,18 @@ describe('the overview', () => {
   it('notices without an alarm that the timer has stopped, once a wait is overdue', async () => {
     const { local, source, submit } = startProject();
     await submit('a', 'retry');
+    await submit('b', 'retry', { seller: 'bob' });
     local.faults.outage('timer', hours(1));
     await local.clock.advance(minutes(20));
 
-    expect(listAlerts(await readOverview(source))[0]).toMatch(/^The timer has stopped/);
+    const overview = await readOverview(source);
+
+    expect(listAlerts(overview)).toEqual([
+      expect.stringMatching(/^The timer has stopped/),
+      expect.stringMatching(/The oldest waits for a retry.* It should have continued \d+ min ago/),
+    ]);
+    // The console shows an alert's command only if it has no link.
+    expect(overview.alerts[0]?.link).toBeUndefined();
   });
 
   it('blames neither the timer nor the workers for jobs that wait in a paused queue', async () => {

@@ -81,7 +81,7 @@ export const deadLettersPurge = defineCommand({
   async run(shell, options, [queue = '']) {
     const { id, group, error, since, until } = options;
     const hasFilter = (id ?? group ?? error ?? since ?? until) !== undefined;
-    if (hasFilter === options.all) throw usageError('pass either a filter or --all');
+    if (hasFilter === options.all) throw usageError('pass --all or a filter, such as --id');
     return remove(shell, options, queue, 'purge');
   },
 });

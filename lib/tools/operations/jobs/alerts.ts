@@ -17,7 +17,7 @@ import { findCancelOffer, listOffersToContinue } from './actions/offers.ts';
 import { type DueItem, type ErrorItem, itemsPerShard, readDue } from './indexes.ts';
 import { findGroup, linkJob, nameFailure } from './phrases.ts';
 import { readRows } from './rows.ts';
-import { describeOutage } from './state.ts';
+import { describeOutage, describeState } from './state.ts';
 
 /** The first items of each index, for the jobs with one name. */
 export interface NameIndexes {
@@ -114,8 +114,9 @@ async function checkRetrying(source: JobSource, { name, retrying }: NameIndexes)
   const [job] = (await readRows(store, [oldest.id])).jobs;
   const age = formatAge(elapsed(oldest.errorAt, clock.now()));
   const isOne = jobs.value.length === 1;
-  const all = isOne ? 'It' : 'They';
+  const all = pickVerb(jobs, 'It', 'They');
   const who = top.count === jobs.value.length ? all : `${formatNumber(top.count)} of them`;
+  const state = job && describeState(job, clock.now());
   const alert: Alert = {
     kind: 'retrying',
     name,
@@ -123,7 +124,7 @@ async function checkRetrying(source: JobSource, { name, retrying }: NameIndexes)
     detail: joinSentences(
       say`${who} last got ${code(top.error)}.`,
       (job && describeOutage(source, job, isOne ? 'It' : 'The oldest')) ??
-        say`If you do nothing, ${isOne ? 'it keeps' : 'they keep'} retrying until no attempt is left.`,
+        (state && joinSentences(!isOne && say`The oldest ${state.predicate}.`, state.outlook)),
     ),
     link: { label: 'Show failures', to: { kind: 'failures', name } },
     command: formatCommand(source, 'jobs list', [name], { status: 'retrying' }),
@@ -230,7 +231,6 @@ function checkTimer(source: JobSource, waits: readonly DueItem[]): readonly Aler
       kind: 'timer',
       title: say`The timer has stopped, or is far behind`,
       detail: say`It should have continued a ${parseJobName(oldest.id)} job ${formatDistance(oldest.dueAt, now)}. Check that its rule is enabled, and its log for errors.`,
-      link: { label: 'Open job', to: { kind: 'job', id: oldest.id } },
       command: formatCommand(source, 'doctor'),
     },
   ];

@@ -2,7 +2,7 @@
 
 import { assertNever } from '../../../core/assert-never.ts';
 import { thresholds } from '../../../core/telemetry/metric-names.ts';
-import { addDuration, elapsed, type Instant } from '../../../core/time.ts';
+import { addDuration, elapsed, type Instant, minutes } from '../../../core/time.ts';
 import {
   getLeaseCutoff,
   hasEnded,
@@ -29,6 +29,9 @@ export interface State {
   /** A sentence on what happens if nobody acts. */
   readonly outlook?: Text | undefined;
 }
+
+/** The timer runs every minute, so it has missed a wait that ended this long ago. */
+const lateAfter = minutes(2);
 
 export function summarizeJob(job: JobRow, now: Instant): JobSummary {
   const { id, generation, status, reason, submittedAt, changedAt } = job;
@@ -226,16 +229,13 @@ function describeWakeUp(job: JobRow): string {
 function formatWakeUp({ wakeAt }: JobRow, now: Instant): string {
   if (wakeAt === undefined) return 'now';
   if (wakeAt - now >= 1_000) return formatDistance(wakeAt, now);
-  return elapsed(wakeAt, now) < thresholds.overdue
-    ? 'now'
-    : `${formatAge(elapsed(wakeAt, now))} late`;
+  return elapsed(wakeAt, now) < lateAfter ? 'now' : `${formatAge(elapsed(wakeAt, now))} late`;
 }
 
 function describeOutlook(event: string, wakeAt: Instant, now: Instant): Text {
   if (wakeAt - now >= 1_000)
     return say`If you do nothing, ${event} ${formatDistance(wakeAt, now)}, at ${time(wakeAt)}.`;
-  if (elapsed(wakeAt, now) < thresholds.overdue)
-    return say`If you do nothing, ${event} in a moment.`;
+  if (elapsed(wakeAt, now) < lateAfter) return say`If you do nothing, ${event} in a moment.`;
   return say`It should have continued ${formatDistance(wakeAt, now)}, so check that the timer runs.`;
 }
 

@@ -78,6 +78,8 @@ describe('after a bad deployment', () => {
 
     await page.getByRole('link', { name: 'Open group' }).click();
     const attempts = await page.getByText(/^It has failed \d+ times/).textContent();
+    const failures = await page.getByRole('link', { name: 'Show failures' }).getAttribute('href');
+    expect(failures).toMatch(/\/failures\?name=\w/);
     await press('Retry now…', 'runs again now');
     await page.reload();
     await page.getByText(`It has failed ${Number(attempts?.split(' ')[3]) + 1} times`).waitFor();

@@ -31,9 +31,7 @@ export function EventsPage() {
           <QueueButton label="Resend now" request={{ kind: 'resend' }} />
         </div>
       </Title>
-      <p class="intro">
-        These events are not published yet. They are kept, and the timer keeps trying.
-      </p>
+      <p class="intro">An event is kept until the relay or the timer has published it.</p>
       <Loaded poll={poll}>
         {(section) => (
           <section class="card">

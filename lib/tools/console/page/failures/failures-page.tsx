@@ -77,7 +77,7 @@ const wordings = {
   },
   retrying: {
     title: 'Retrying jobs',
-    note: 'They try again by themselves.',
+    note: 'They try again by themselves, unless their queue is paused or the timer has stopped.',
     empty: 'No job is retrying.',
     times: ['Oldest since', 'Newest since'],
   },

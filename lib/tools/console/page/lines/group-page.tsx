@@ -55,18 +55,22 @@ function Chain({ causes }: Pick<GroupView, 'causes'>) {
           look={getCauseLook(cause)}
           title={cause.title}
           detail={cause.detail}
-          buttons={
-            cause.message ? (
-              <MessageButtons message={cause.message} />
-            ) : (
-              cause.offers.length > 0 && (
-                <OfferButtons offers={cause.offers} hasPrimary={index === causes.length - 1} />
-              )
-            )
-          }
+          buttons={renderButtons(cause, index === causes.length - 1)}
         />
       ))}
     </ol>
+  );
+}
+
+function renderButtons({ message, offers }: Cause, isLast: boolean) {
+  if (!message) return offers.length > 0 && <OfferButtons offers={offers} hasPrimary={isLast} />;
+  return (
+    <>
+      <MessageButtons message={message} />
+      <a class="button" href={toAddress({ kind: 'failures', name: message.queue })}>
+        Show failures
+      </a>
+    </>
   );
 }
 

@@ -57,12 +57,10 @@ const jobColumns: readonly Column<JobTotals>[] = [
   {
     title: 'Failed in 24 h',
     class: 'number',
-    render: ({ failed, expected }) =>
-      failed.kind === 'read' && failed.value === expected ? (
-        <Count section={failed} />
-      ) : (
-        <Count section={failed} tone="red" />
-      ),
+    render: ({ failed, expected }) => {
+      const areAllExpected = failed.kind === 'read' && failed.value === expected;
+      return areAllExpected ? <Count section={failed} /> : <Count section={failed} tone="red" />;
+    },
   },
 ];
 

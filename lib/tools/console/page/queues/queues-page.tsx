@@ -9,7 +9,7 @@ import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 
 const contents = {
-  job: 'One message for each queued job',
+  job: 'One or more messages for each queued job',
   queue: 'Your messages',
   consumer: 'Events of jobs',
   postgres: 'Messages that wake the relay of PostgreSQL',
