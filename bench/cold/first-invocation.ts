@@ -64,7 +64,7 @@ function buildFunctionEnv(endpoint: string): Record<string, string> {
     LANEKEEPER_TABLES: JSON.stringify({ jobs: 'jobs', messages: 'messages' }),
     LANEKEEPER_BUCKET: 'results',
     LANEKEEPER_TARGETS: JSON.stringify({
-      'commands-greet': 'https://sqs.eu-west-1.amazonaws.com/1/greet.fifo',
+      'job-greet': 'https://sqs.eu-west-1.amazonaws.com/1/greet.fifo',
       'dead-letters': 'https://sqs.eu-west-1.amazonaws.com/1/dead.fifo',
     }),
   };

@@ -104,7 +104,7 @@ async function createStack({ endpoint }: DelayedAws) {
     ],
     topics: ['events'],
   });
-  const commands = queues['commands-ping.fifo'] as QueueAddress;
+  const commands = queues['job-ping.fifo'] as QueueAddress;
   return {
     tables,
     bucket,

@@ -26,5 +26,5 @@ await build({
 for (const name of ['cars.json', 'movies.json', 'seattle-weather.csv'])
   cpSync(
     `node_modules/vega-datasets/data/${name}`,
-    `.lanekeeper/build/commands-export/datasets/${name}`,
+    `.lanekeeper/build/job-export/datasets/${name}`,
   );

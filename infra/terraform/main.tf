@@ -27,8 +27,8 @@ module "lanekeeper" {
   alarm_topic_arn = var.alarm_topic_arn
 
   functions = {
-    commands-export = { environment = { DATASETS_FOLDER = "datasets" } }
-    commands-payout = { environment = { PARTNER_URL = var.partner_url } }
+    job-export = { environment = { DATASETS_FOLDER = "datasets" } }
+    job-payout = { environment = { PARTNER_URL = var.partner_url } }
   }
 }
 

@@ -23,7 +23,7 @@ export interface Engine extends Pick<Backend, 'store' | 'clock' | 'random' | 'ob
 
 /** Sends the *command* of a job: the SQS message that says "run this job". */
 export function sendCommand({ send }: Engine, job: JobState): Promise<SendResult> {
-  return send(targets.commands(job.name), createCommand(job));
+  return send(targets.job(job.name), createCommand(job));
 }
 
 /**

@@ -343,7 +343,7 @@ function describePendingJob({ sqs }: LocalParts, job: JobRow): string {
   const { id, name, status, reason, generation, failure } = job;
   if (job.dueKey?.startsWith('clean')) return `job ${id}: waiting for the cleanup`;
   if (job.published < job.lastEvent) return `job ${id}: ${status}, with an unpublished event`;
-  if (!sqs.sendTargets.has(targets.commands(name)))
+  if (!sqs.sendTargets.has(targets.job(name)))
     return `job ${id}: no worker for "${name}". Add it to the jobs of startLocal`;
   const lastFailure = failure ? `, last failed with ${failure.code}: ${failure.message}` : '';
   return `job ${id}: ${status}${reason ? ` (${reason})` : ''}, generation ${generation}${lastFailure}`;

@@ -52,7 +52,7 @@ async function inferJobs(backend: Backend, env: EnvironmentVariables, addresses:
   const deployed = env[environmentVariables.jobs] ? await backend.readDeployedJobs?.() : undefined;
   const names = deployed
     ? Object.keys(deployed)
-    : Object.keys(addresses).flatMap((target) => removePrefix(target, targets.commands('')) ?? []);
+    : Object.keys(addresses).flatMap((target) => removePrefix(target, targets.job('')) ?? []);
   return names.map((name) => inferJob(name, deployed?.[name]));
 }
 

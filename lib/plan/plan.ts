@@ -41,7 +41,7 @@ export interface Plan extends Topology {
 }
 
 export interface PlannedFunction {
-  /** The target name of its queue, such as `commands-payout` or `queue-orders`, or the name of a built-in function. */
+  /** The target name of its queue, such as `job-payout` or `queue-orders`, or the name of a built-in function. */
   readonly id: string;
   /** The absolute path of the file to bundle. */
   readonly entry: string;

@@ -30,7 +30,7 @@ export interface PlannedQueue extends Pick<WorkerDescription, 'runOn' | 'fifo'> 
   readonly kind: WorkerQueue['kind'] | 'timer' | 'outside';
   /** The name of its definition, or the `sharedQueue`. */
   readonly name: string;
-  /** Its own target name, such as `commands-payout` or `queue-orders`. */
+  /** Its own target name, such as `job-payout` or `queue-orders`. */
   readonly id: string;
   /** All target names that lead to it: its `id`, that of each of its jobs, and that of a target of `postgres`. */
   readonly targetNames: readonly string[];
@@ -88,7 +88,7 @@ export function createTopology(
 
 /** Turns the name of a queue into its `id`. */
 export const formatQueueId: Readonly<Record<PlannedQueue['kind'], (name: string) => string>> = {
-  job: targets.commands,
+  job: targets.job,
   queue: targets.queue,
   consumer: targets.consumer,
   postgres: () => targets.postgres,
@@ -111,7 +111,7 @@ export function planQueue(settings: QueueSettings): PlannedQueue {
     kind,
     name,
     id,
-    targetNames: [...new Set([id, ...jobs.map(targets.commands)])],
+    targetNames: [...new Set([id, ...jobs.map(targets.job)])],
     localName: `${kind === 'queue' || kind === 'consumer' ? name : id}${fifo ? '.fifo' : ''}`,
     jobs,
     runOn,

@@ -93,7 +93,7 @@ function injectFaults({ faults }: LocalEnvironment) {
   const frozenWorker = faults.freeze({ at: 'complete', when: 'before' });
   faults.crash({ at: 'write', when: 'after' });
   faults.loseResponse('complete');
-  faults.deliverTwice('commands-export.fifo');
+  faults.deliverTwice('job-export.fifo');
   faults.crash({ functionName: 'catalogue', worker: 1, step: 3 });
   faults.deliverTwice('catalogue.fifo');
   faults.deliverTwice('catalogue.fifo');

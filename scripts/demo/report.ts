@@ -34,7 +34,7 @@ export async function buildReport({ local, keys, duplicateSubmissions }: Exports
 
 /** Checks whether a message went to a job's worker. All other messages are events for the catalogue. */
 export function isCommand({ queue }: { readonly queue: string }): boolean {
-  return queue.includes('commands-');
+  return queue.includes('job-');
 }
 
 async function getJob(local: LocalEnvironment, key: string): Promise<ExportView> {

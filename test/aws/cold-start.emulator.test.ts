@@ -22,10 +22,7 @@ beforeAll(async () => {
   const topic = { Name: `${uniqueName()}.fifo`, Attributes: { FifoTopic: 'true' } };
   const { TopicArn } = await new SNSClient({}).send(new CreateTopicCommand(topic));
   const queue = targets['dead-letters'];
-  const commands = [plain, failing, limited, grouped].map(({ name }) => [
-    `commands-${name}`,
-    queue,
-  ]);
+  const commands = [plain, failing, limited, grouped].map(({ name }) => [`job-${name}`, queue]);
   const addresses = { ...Object.fromEntries(commands), 'dead-letters': queue, events: TopicArn };
   env = {
     ...process.env,
@@ -67,7 +64,7 @@ async function runFirstJob(job: Job, input: unknown = null, status = 'succeeded'
   for (const key of [firstKey, uniqueName()]) await jobs.submit(job, { key, input });
   const first = await jobs.get(job, firstKey);
   const event = { Records: first ? [await readCommandRecord(backend, first)] : [] };
-  const bundle = join(project, `.lanekeeper/build/commands-${job.name}/index.mjs`);
+  const bundle = join(project, `.lanekeeper/build/job-${job.name}/index.mjs`);
   const program = `
     import { createRequire } from 'node:module';
     const { cache } = createRequire(${JSON.stringify(bundle)});

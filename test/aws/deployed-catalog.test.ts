@@ -6,9 +6,9 @@ const url = (name: string) => `https://sqs.eu-west-1.amazonaws.com/123456789012/
 const LANEKEEPER_TARGETS = JSON.stringify({
   events: 'arn:aws:sns:eu-west-1:123456789012:events.fifo',
   'wake-ups': url('wake-ups'),
-  'commands-welcome': url('a.fifo'),
-  'commands-mails': url('a.fifo'),
-  'commands-receipt': url('a.fifo'),
+  'job-welcome': url('a.fifo'),
+  'job-mails': url('a.fifo'),
+  'job-receipt': url('a.fifo'),
   'consumer-audit': url('b.fifo'),
   'queue-webhooks': url('c.fifo'),
   Orders: url('d'),

@@ -90,9 +90,9 @@ describe('targets that are stored in the bucket', () => {
   it('are read once, and again only after a failure', async () => {
     await using proxy = await startProxy();
     const queue = await createFifoQueue();
-    const targets = await store({ 'commands-mail': queue });
+    const targets = await store({ 'job-mail': queue });
     const { sender } = onAws({ bucket: backend.bucket.name, targets, endpoint: proxy.url });
-    const send = (id: string) => sender.send('commands-mail', createMessages(id));
+    const send = (id: string) => sender.send('job-mail', createMessages(id));
 
     proxy.setOutage(true);
     expect(await send('a')).toEqual([
@@ -130,8 +130,8 @@ describe('targets that are stored in the bucket', () => {
   });
 
   it('tell the command line which jobs share a queue', async () => {
-    const queue = settings.targets?.['commands-count'];
-    const targets = await store({ 'commands-count': queue, 'commands-sum': queue });
+    const queue = settings.targets?.['job-count'];
+    const targets = await store({ 'job-count': queue, 'job-sum': queue });
 
     const result = await runCli(['queues', 'pause', 'sum', '--dry-run'], {
       env: deploymentEnv({ ...settings, targets }),

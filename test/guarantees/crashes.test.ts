@@ -278,7 +278,7 @@ describe('a frozen worker that wakes up between its crash and the next attempt',
     const frozen = local.faults.freeze({ at, when: 'before' });
     await submitEach(local, call, 'ada', [0]);
     await local.clock.advance(seconds(1));
-    local.faults.outage('commands-call', minutes(10));
+    local.faults.outage('job-call', minutes(10));
     await awaitCrash(local, 1);
     const before = await local.jobs.get(call, 'ada-0');
 

@@ -40,7 +40,7 @@ describe('a worker', () => {
   it('acknowledges a duplicate command without running the job again', async () => {
     const { job, counter } = defineCounted();
     await using local = await startLocal({ jobs: [job] });
-    local.faults.deliverTwice('commands-count.fifo');
+    local.faults.deliverTwice('job-count.fifo');
     await local.jobs.submit(job, first);
 
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });

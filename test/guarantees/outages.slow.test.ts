@@ -110,7 +110,7 @@ describe('a target that is broken for 3 hours', () => {
 
   it('delays no job or event with another name, and gets its commands afterwards', async () => {
     await using local = await startLocal({ jobs: [plain, grouped] });
-    local.faults.outage('commands-plain', hours(3));
+    local.faults.outage('job-plain', hours(3));
     await submitEach(local, plain, 'ada', range(300));
 
     for (const n of range(18)) {

@@ -89,7 +89,7 @@ describe('a rate of 10 a minute', () => {
   it('gives no start to the duplicate of a command', async () => {
     const call = defineLimited(tenAMinute);
     await using local = await startLocal({ jobs: [call] });
-    local.faults.deliverTwice('commands-call.fifo');
+    local.faults.deliverTwice('job-call.fifo');
     await submitList(local, call, 1);
     await local.runUntilIdle();
     const now = local.clock.now();

@@ -76,7 +76,7 @@ describe('a worker', () => {
 
     expect(listTargets(worker)).toEqual([
       ...(publishes ? ['events'] : []),
-      ...kinds.map((kind) => `commands-${kind}`),
+      ...kinds.map((kind) => `job-${kind}`),
       'dead-letters',
     ]);
     expect(listResources(worker, 'sqs:SendMessage').map(formatValue)).toEqual([
@@ -100,7 +100,7 @@ describe('a caller of grantSubmit', () => {
   it('can send early to the queues of all jobs', () => {
     const caller = addCaller(createLanekeeper([quick, ordered]));
 
-    expect(listTargets(caller)).toEqual(['commands-quick', 'commands-ordered']);
+    expect(listTargets(caller)).toEqual(['job-quick', 'job-ordered']);
     expect(listResources(caller, 'sqs:SendMessage').map(formatValue)).toEqual([
       'JobquickMessagesQueue',
       'JoborderedMessagesQueue',
@@ -121,7 +121,7 @@ describe('a caller of grantSubmit', () => {
     lanekeeper.grantSubmit(lanekeeper.function('quick'));
     const caller = addCaller(lanekeeper, undefined, { LANEKEEPER_TARGETS: '{"own":"arn"}' });
 
-    expect(listTargets(lanekeeper.function('quick'))).toEqual(['commands-quick', 'dead-letters']);
+    expect(listTargets(lanekeeper.function('quick'))).toEqual(['job-quick', 'dead-letters']);
     expect(listTargets(caller)).toEqual(['own']);
   });
 

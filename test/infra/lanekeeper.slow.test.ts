@@ -187,7 +187,7 @@ describe('the Lanekeeper construct', () => {
     const storage = ['LANEKEEPER_TABLES', 'LANEKEEPER_BUCKET'];
     const builtIn = [...storage, 'LANEKEEPER_TARGETS', 'LANEKEEPER_JOBS'];
     const names = [...storage, 'LANEKEEPER_TARGETS'];
-    expect(texts.filter((text) => text.includes('commands-copy'))).toHaveLength(3);
+    expect(texts.filter((text) => text.includes('job-copy'))).toHaveLength(3);
     expect(environments).toEqual({
       JobcopyFunction: [...names, 'LANEKEEPER_FUNCTION', 'LANEKEEPER_METRICS'],
       ConsumerauditFunction: [...names, 'LANEKEEPER_FUNCTION', 'LANEKEEPER_METRICS'],
@@ -263,7 +263,7 @@ describe('the Lanekeeper construct', () => {
 
     expect(outputs).toHaveLength(1);
     const text = JSON.stringify(outputs).replaceAll('\\', '');
-    for (const name of ['commands-copy', 'consumer-audit', 'relay'])
+    for (const name of ['job-copy', 'consumer-audit', 'relay'])
       expect(text).toContain(`"${name}":`);
     for (const id of Object.keys(
       defaultStack().template.findResources('AWS::Lambda::EventSourceMapping'),

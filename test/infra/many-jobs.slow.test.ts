@@ -63,7 +63,7 @@ describe('a stack with 60 jobs and 20 consumers', () => {
     const policies = ['AWS::IAM::Policy', 'AWS::IAM::ManagedPolicy'].map(findRelay);
 
     expect(Object.keys(Names)).toHaveLength(60);
-    expect(formatValue(Names['commands-send-invoice-59'])).toBe('Jobsendinvoice59MessagesQueue');
+    expect(formatValue(Names['job-send-invoice-59'])).toBe('Jobsendinvoice59MessagesQueue');
     expect(JSON.parse(formatValue(Variables.LANEKEEPER_TARGETS))).toMatchObject({
       events: 'Events',
       '*': 'SettingsTargets',

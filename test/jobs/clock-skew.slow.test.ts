@@ -22,7 +22,7 @@ describe.each([
     ['fail', [0, skew]],
   ])('end each job once and leave no orphans (%s)', async (ending, skews) => {
     await using local = await startLocal({ jobs: [fullPathJob], clockSkews: skews });
-    local.faults.deliverTwice('commands-walk.fifo');
+    local.faults.deliverTwice('job-walk.fifo');
     const frozen = local.faults.freeze({ at: 'write', when: 'after' });
     const keys = ['a', 'b', 'c', 'd'];
     for (const key of keys)

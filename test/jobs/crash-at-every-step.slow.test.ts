@@ -59,9 +59,9 @@ function check(
 }
 
 describe.each<[string, PathEnding]>([
-  ['commands-walk', 'complete'],
-  ['commands-walk', 'fail'],
-  ['commands-walk', 'retry-later'],
+  ['job-walk', 'complete'],
+  ['job-walk', 'fail'],
+  ['job-walk', 'retry-later'],
   ['relay', 'complete'],
   ['relay', 'retry-later'],
   ['wake-ups', 'retry-later'],
@@ -105,7 +105,7 @@ describe.each<[FaultPoint, PathEnding]>([
 describe('a command that is delivered twice', () => {
   it('runs once', async () => {
     const outcome = await runScenario('complete', (local) =>
-      local.faults.deliverTwice('commands-walk.fifo'),
+      local.faults.deliverTwice('job-walk.fifo'),
     );
 
     check(outcome, 'complete', 'twice');

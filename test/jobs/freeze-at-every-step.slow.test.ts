@@ -42,7 +42,7 @@ describe.each<PathEnding>(['complete', 'fail', 'retry-later'])(
       let refusedWrites = 0;
       let crashes = 0;
       for (; ; step++) {
-        const outcome = await runScenario(ending, 'commands-walk', step);
+        const outcome = await runScenario(ending, 'job-walk', step);
         if (!outcome.triggered) break;
 
         expect(outcome.idleResult, `step ${step}`).toEqual({ kind: 'idle' });

@@ -9,7 +9,7 @@ type Action = (local: LocalEnvironment) => Promise<unknown>;
 /** Freezes the worker at a step, lets the operator act, and thaws the worker after the job has ended. */
 async function runScenario(action: Action, step: number) {
   await using local = await startLocal({ jobs: [fullPathJob] });
-  const frozen = local.faults.freeze({ step, functionName: 'commands-walk', worker: 1 });
+  const frozen = local.faults.freeze({ step, functionName: 'job-walk', worker: 1 });
   await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput('complete') });
   await local.clock.advance(minutes(0.25));
   // After a late step, the job has succeeded already.

@@ -88,7 +88,7 @@ describe('runUntilIdle', () => {
   it('reports stream records that the relay cannot read', async () => {
     await using local = await startLocal({ jobs: [fullPathJob] });
     local.faults.outage('stream', hours(2));
-    local.faults.outage('commands-walk', minutes(1));
+    local.faults.outage('job-walk', minutes(1));
     await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput('complete') });
 
     // After 3 minutes, the timer would send the command.

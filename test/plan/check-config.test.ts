@@ -51,8 +51,8 @@ describe('a config is refused', () => {
     ],
     [
       'a queue with the name of a job’s queue',
-      { jobs: [payout], queues: [queue('commands-payout')] },
-      'queue "commands-payout" has the name of the queue of job "payout"',
+      { jobs: [payout], queues: [queue('job-payout')] },
+      'queue "job-payout" has the name of the queue of job "payout"',
     ],
     [
       'two names that differ only in case',

@@ -20,12 +20,8 @@ it('gives a function that does not import lanekeeper/postgres none of its code, 
   const findIn = (pattern: RegExp) =>
     ids.filter((id) => listSources(id).some((path) => pattern.test(path)));
 
-  expect(ids).toEqual(expect.arrayContaining(['commands-greet', 'relay', 'timer']));
-  expect(findIn(/lib\/postgres\/|prisma/)).toEqual([
-    'commands-invoice',
-    'queue-orders',
-    'postgres',
-  ]);
+  expect(ids).toEqual(expect.arrayContaining(['job-greet', 'relay', 'timer']));
+  expect(findIn(/lib\/postgres\/|prisma/)).toEqual(['job-invoice', 'queue-orders', 'postgres']);
   expect(findIn(/lib\/postgres\/(relay|drain|deliver)\.ts/)).toEqual(['postgres']);
   expect(ids.filter((id) => /create (schema|table|or replace)/.test(readCode(id)))).toEqual([]);
   // The relay sends for the queue and the jobs, but has none of their code.

@@ -50,8 +50,7 @@ export async function submitCommands(
 export function findCommand(backend: TestBackend, name: string): SQSRecord {
   const { id } = backend.job('count', name) as { id?: string };
   const command = backend.sent.findLast(
-    ({ target, entry }) =>
-      target === 'commands-count' && JSON.parse(entry.body).subject === (id ?? ''),
+    ({ target, entry }) => target === 'job-count' && JSON.parse(entry.body).subject === (id ?? ''),
   );
   if (command === undefined) throw new Error(`no command of ${name} was published`);
   return createRecord(name, { body: command.entry.body });

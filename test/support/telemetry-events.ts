@@ -10,7 +10,7 @@ const failure = permanent('no-total', 'total is missing', {
 });
 const message = {
   at: testTime(7),
-  queue: 'arn:aws:sqs:eu-west-1:1:commands-copy.fifo',
+  queue: 'arn:aws:sqs:eu-west-1:1:job-copy.fifo',
   groupId: 'tenant-a',
   messageId: 'm-1',
   sequenceNumber: '18',
@@ -61,7 +61,7 @@ export const sampleEvents: {
   'early-send-failed': {
     at: job.at,
     kind: 'early-send-failed',
-    target: 'commands-export',
+    target: 'job-export',
     reason: 'AccessDenied',
   },
   'job-submitted': { ...job, kind: 'job-submitted' },

@@ -85,7 +85,7 @@ export function createAwsSender(addresses: NameMap, clients: SenderClients): Sen
 
   return {
     knows: (name) =>
-      ownTargets.has(name) || (storedKey !== undefined && name.startsWith(targets.commands(''))),
+      ownTargets.has(name) || (storedKey !== undefined && name.startsWith(targets.job(''))),
     async countMessages(name) {
       try {
         const target = ownTargets.get(name) ?? (await findTarget(name));

@@ -58,10 +58,7 @@ export function tracingObserver(settings: TracingSettings = {}): Observer {
     const span =
       work.kind === 'message'
         ? startConsumerSpan(tracer, work, settings)
-        : startProducerSpan(
-            tracer,
-            work.kind === 'send' ? work.target : targets.commands(work.job),
-          );
+        : startProducerSpan(tracer, work.kind === 'send' ? work.target : targets.job(work.job));
     const workContext = trace.setSpan(context.active(), span).setValue(workSpanKey, span);
     try {
       return await context.with(workContext, () => run(toTraceContext(span.spanContext())));

@@ -74,7 +74,8 @@ export const relayStreamFilter = {
 export const targets = {
   /** Receives the events of all jobs. Consumers subscribe to it. */
   events: 'events',
-  commands: (jobName: string): string => `commands-${jobName}`,
+  /** The queue of a job. */
+  job: (name: string): string => `job-${name}`,
   /** The standard queue whose delayed messages make the timer look at one job: its wait is over, or its follow-up is unfinished. */
   wakeUps: 'wake-ups',
   /** The queue of a consumer. Only the command line and the doctor use this name. */
@@ -93,7 +94,7 @@ export const targets = {
 
 /** Commands and events must stay in order. Any other target, such as a user's own queue, may be a standard one. */
 export function needsFifo(targetName: string): boolean {
-  const prefixes = [targets.commands(''), targets.consumer('')];
+  const prefixes = [targets.job(''), targets.consumer('')];
   const names: readonly string[] = [targets.events, targets.postgres];
   return names.includes(targetName) || prefixes.some((prefix) => targetName.startsWith(prefix));
 }

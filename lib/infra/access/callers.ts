@@ -117,7 +117,7 @@ export function buildSubmitEnvironment(
 /** Returns `undefined` if they are too many for a variable. Unlike URLs, ARNs need no further exports between stacks. */
 function listEarlyTargets({ queues }: CallerResources): NameMap | undefined {
   const entries = Object.entries(queues).map(([name, { queueArn }]) => [
-    targets.commands(name),
+    targets.job(name),
     queueArn,
   ]);
   return entries.length > maxEntries ? undefined : Object.fromEntries(entries);

@@ -89,7 +89,7 @@ export async function followUpDueJobs(run: FollowUpRun, sender: Sender): Promise
     ...open('check').map(followUpShard),
     ...open('send').map(stopAtFailedSends).map(followUpShard),
     ...Object.keys(run.deployed).flatMap((name) => {
-      const countMessages = askOnce(() => sender.countMessages(targets.commands(name)));
+      const countMessages = askOnce(() => sender.countMessages(targets.job(name)));
       const queued = open(`run#${name}`).map((shard) =>
         stopAtBacklog(stopAtFailedSends(shard), countMessages),
       );

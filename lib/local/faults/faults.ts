@@ -58,7 +58,7 @@ export type FaultTarget =
   | {
       readonly at: FaultPoint;
       readonly when: 'before' | 'after';
-      /** For example `commands-export` for the job `export`, `relay` or `timer`. @default any function */
+      /** For example `job-export` for the job `export`, `relay` or `timer`. @default any function */
       readonly functionName?: string;
       /** The worker's number, starting at 1. @default any worker */
       readonly worker?: number;
@@ -75,7 +75,7 @@ export type FaultTarget =
  * While `timer` is down, the timer's scheduled runs don't happen. While `index` is down, the indexes of the table
  * `jobs` still answer, but don't show new writes.
  *
- * A single queue or topic can refuse messages too: `events` is the topic, and `commands-export` the queue of the job
+ * A single queue or topic can refuse messages too: `events` is the topic, and `job-export` the queue of the job
  * `export`.
  */
 export type Service =
@@ -87,7 +87,7 @@ export type Service =
   | 'lambda'
   | 'timer'
   | 'events'
-  | `commands-${string}`;
+  | `job-${string}`;
 
 const services: readonly Service[] = [
   'sqs',

@@ -3,6 +3,7 @@ import type { Random } from '../../core/ports/clock.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Config } from '../../plan/config/config.ts';
+import type { PlannedQueue } from '../../plan/topology.ts';
 import type { LocalParts } from '../assemble.ts';
 import type { WrapBackend } from '../compute/sandbox.ts';
 import type { Faults } from '../faults/faults.ts';
@@ -126,9 +127,9 @@ export function createRandom(seed: number): SeededRandom {
   return new SeededRandom(hash, { now: () => 0 as Instant });
 }
 
-function listScenarioQueues<Action>(scenario: Scenario<Action>): readonly string[] {
+function listScenarioQueues<Action>(scenario: Scenario<Action>): readonly PlannedQueue[] {
   const { queues } = createLocalTopology(scenario.getSettings([]));
   return ['job', 'consumer', 'queue'].flatMap((kind) =>
-    queues.filter((queue) => queue.kind === kind).map(({ localName }) => localName),
+    queues.filter((queue) => queue.kind === kind),
   );
 }

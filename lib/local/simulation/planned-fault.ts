@@ -12,6 +12,7 @@ import {
   seconds,
   zero,
 } from '../../core/time.ts';
+import type { PlannedQueue } from '../../plan/topology.ts';
 import {
   canArriveLate,
   conflictPoints,
@@ -73,7 +74,7 @@ const outages = [
 export function generateFault(
   random: SeededRandom,
   kind: keyof Faults,
-  queues: readonly string[],
+  queues: readonly PlannedQueue[],
   workers: number,
 ): PlannedFault {
   const start = random.oneOf(starts);
@@ -94,7 +95,7 @@ export function generateFault(
     case 'splitTransaction':
       return { kind, point: random.oneOf(splitPoints), start, delay: random.oneOf(splitTimes) };
     case 'deliverTwice':
-      return { kind, queue: random.oneOf(queues), start };
+      return { kind, queue: random.oneOf(queues).localName, start };
     case 'outage':
       return { kind, start, ...random.oneOf([...outages, pickTargetOutage(random, queues)]) };
     case 'slow':
@@ -113,19 +114,22 @@ export function generateFault(
 }
 
 /** The topic or the queue of one job refuses messages for hours. */
-function pickTargetOutage(random: SeededRandom, queues: readonly string[]) {
-  const commandQueues = queues
-    .map(toFunctionName)
-    .filter((name) => name.startsWith(targets.commands('')));
+function pickTargetOutage(random: SeededRandom, queues: readonly PlannedQueue[]) {
+  const ofJobs = queues.filter(({ kind }) => kind === 'job').map(({ id }) => id);
   return {
-    service: random.oneOf([targets.events, ...commandQueues]) as Service,
+    service: random.oneOf([targets.events, ...ofJobs]) as Service,
     duration: hours(3),
   };
 }
 
 /** Picks a named point or a numbered step. Squaring favours early ones, which more runs reach. */
-function pickTarget(random: SeededRandom, queues: readonly string[], workers: number): FaultTarget {
-  const functions = [...queues.map(toFunctionName), 'relay', 'cleanup', 'timer', 'wake-ups'];
+function pickTarget(
+  random: SeededRandom,
+  queues: readonly PlannedQueue[],
+  workers: number,
+): FaultTarget {
+  const ofQueues = queues.map(({ localName }) => toFunctionName(localName));
+  const functions = [...ofQueues, 'relay', 'cleanup', 'timer', 'wake-ups'];
   const functionName = random.oneOf(functions);
   if (random.fraction() < 0.5)
     return {

@@ -43,8 +43,8 @@ export class Trace {
   add(line: TraceLine): void {
     if (this.violation !== undefined) return;
     const actor = line.actor
-      .replace(/^commands-(\S+) (.*)$/, '$1 worker $2')
-      .replace(/^commands-([^.]+).*/, 'queue of $1');
+      .replace(/^job-(\S+) (.*)$/, '$1 worker $2')
+      .replace(/^job-([^.]+).*/, 'queue of $1');
     this.lines.push({ ...line, actor, text: this.#replaceJobIds(line.text) });
   }
 
@@ -94,7 +94,7 @@ function describeEffect(effect: Effect): Description {
     case 'send': {
       const { target, messages, results } = effect;
       const list = messages.map((message, i) => `${formatMessage(message)} (${results[i]?.kind})`);
-      const receiver = target.replace(/^commands-/, 'the queue of ');
+      const receiver = target.replace(/^job-/, 'the queue of ');
       return { target: 'queues', text: `sends to ${receiver}: ${list.join(', ')}` };
     }
     case 'change-visibility':

@@ -63,7 +63,7 @@ export function createMemorySender(
 
 /** An outage of a shared queue affects the targets of all its jobs. */
 function getServiceName(name: string, target: SendTarget): string {
-  const isJobQueue = name.startsWith('commands-') && !(target instanceof MemoryTopic);
+  const isJobQueue = name.startsWith('job-') && !(target instanceof MemoryTopic);
   return isJobQueue ? target.name.replace(/\.fifo$/, '') : name;
 }
 

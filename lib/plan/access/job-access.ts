@@ -167,8 +167,8 @@ export function listObjectPatterns(folder: 'inputs' | 'results', jobs: Jobs): re
 export function listCommandTargets(jobs: Jobs): Targets {
   return Object.fromEntries(
     jobs.map(({ name, worker }) => [
-      targets.commands(name),
-      { kind: 'queue', name: targets.commands(worker) },
+      targets.job(name),
+      { kind: 'queue', name: targets.job(worker) },
     ]),
   );
 }

@@ -121,7 +121,7 @@ function checkJobQueueName(job: Job, definitions: readonly Listed[], format: For
   for (const handler of definitions.filter(({ kind }) => kind !== 'job')) {
     if (handler.name === queueName)
       throw configFailure(`${format(handler)} has the name of a sharedQueue. Rename one of them`);
-    if ([job.name, queueName].map(targets.commands).includes(handler.name))
+    if ([job.name, queueName].map(targets.job).includes(handler.name))
       throw configFailure(
         `${format(handler)} has the name of the queue of ${format(job)}. Rename one of them`,
       );

@@ -66,7 +66,7 @@ export async function checkRecursion(
 
 function sendsToItself(queueName: string): boolean {
   const isForWakeUps = queueName === targets.wakeUps || queueName === targets.postgres;
-  return isForWakeUps || queueName.startsWith(targets.commands(''));
+  return isForWakeUps || queueName.startsWith(targets.job(''));
 }
 
 /**

@@ -117,7 +117,7 @@ async function checkContainerQueue(context: DoctorContext, name: string) {
 }
 
 const chooseKind = (target: string, otherwise: QueueReader['kind']) =>
-  target.startsWith(targets.commands('')) ? 'job' : otherwise;
+  target.startsWith(targets.job('')) ? 'job' : otherwise;
 
 /** Checks a queue and its dead-letter queue. */
 async function checkQueuePair(context: DoctorContext, queue: Resource, reader: HandlerSettings) {

@@ -36,7 +36,7 @@ export async function createDeployment(): Promise<TestDeployment> {
   await createFunction(name, { LANEKEEPER_JOBS: '{"count":"defaults"}' });
   await putRule(name, 'ENABLED');
   const mappings = {
-    'commands-count': await createMapping(name, await readQueueArn(queue), queueMappingSettings),
+    'job-count': await createMapping(name, await readQueueArn(queue), queueMappingSettings),
     'wake-ups': await createMapping(name, await readQueueArn(wakeUps), { BatchSize: 10 }),
     relay: await createMapping(
       name,
@@ -44,7 +44,7 @@ export async function createDeployment(): Promise<TestDeployment> {
       streamMappingSettings,
     ),
   };
-  const targets = { ...settings.targets, 'commands-count': queue, 'wake-ups': wakeUps };
+  const targets = { ...settings.targets, 'job-count': queue, 'wake-ups': wakeUps };
   return { ...resources, name, settings: { ...settings, targets, mappings } };
 }
 

@@ -16,7 +16,7 @@ export async function createJobStack(jobs: readonly Job[]) {
   const [commands, events] = [await createFifoQueue(), await createFifoQueue()];
   const targets = {
     ...resources.settings.targets,
-    ...Object.fromEntries(jobs.map(({ name }) => [`commands-${name}`, commands])),
+    ...Object.fromEntries(jobs.map(({ name }) => [`job-${name}`, commands])),
     events,
     'wake-ups': await createStandardQueue(),
   };

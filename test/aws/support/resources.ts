@@ -51,7 +51,7 @@ export async function createTestResources(): Promise<TestResources> {
       },
     }),
   );
-  const targets = { events: QueueUrl, 'commands-count': QueueUrl, 'dead-letters': QueueUrl };
+  const targets = { events: QueueUrl, 'job-count': QueueUrl, 'dead-letters': QueueUrl };
   const settings = { tables, bucket: name, targets };
   return {
     settings,

@@ -64,8 +64,8 @@ describe('a trace', () => {
     await local.jobs.submit(greet, { key: 'a', input: { name: 'Ada' } });
     await local.runUntilIdle();
 
-    const submitSpan = sdk.findSpan('create commands-greet');
-    const workerSpan = sdk.findSpan('process commands-greet.fifo');
+    const submitSpan = sdk.findSpan('create job-greet');
+    const workerSpan = sdk.findSpan('process job-greet.fifo');
     const consumerSpan = sdk.findSpan('process mailer.fifo');
     const { traceId } = submitSpan.spanContext();
     expect(sdk.spans().map((span) => span.spanContext().traceId)).toEqual([
@@ -95,7 +95,7 @@ describe('a trace', () => {
     await local.runUntilIdle();
 
     const row = local.row('jobs', jobRowKey(createJobId('greet', 'a')));
-    const names = ['create commands-greet', 'process commands-greet.fifo'];
+    const names = ['create job-greet', 'process job-greet.fifo'];
     const [submission, event] = names.map((name) => ({ trace: traceparent(sdk.findSpan(name)) }));
     expect(row).toMatchObject({ trace: submission, events: [event] });
   });
@@ -109,7 +109,7 @@ describe('a trace', () => {
     await local.runUntilIdle();
 
     expect(sdk.spans()).toHaveLength(1);
-    expect(traces).toEqual([traceparent(sdk.findSpan('create commands-greet'))]);
+    expect(traces).toEqual([traceparent(sdk.findSpan('create job-greet'))]);
   });
 
   it('keeps its tracestate', async () => {
@@ -250,11 +250,11 @@ describe('a job', () => {
     await local.runUntilIdle();
 
     const id = createJobId('greet', 'a');
-    expect(sdk.findSpan('create commands-greet').attributes).toMatchObject({
+    expect(sdk.findSpan('create job-greet').attributes).toMatchObject({
       'messaging.message.conversation_id': id,
       'lanekeeper.generation': 0,
     });
-    expect(sdk.findSpan('process commands-greet.fifo').attributes).toMatchObject({
+    expect(sdk.findSpan('process job-greet.fifo').attributes).toMatchObject({
       'messaging.message.conversation_id': id,
       'lanekeeper.generation': 1,
       'lanekeeper.attempt_id': expect.any(String),

@@ -59,7 +59,7 @@ describe("a job with runOn: 'container'", () => {
   });
 
   it('tells the doctor not to look for a mapping', () => {
-    expect(inContainer().lanekeeper.deployment.mappings['commands-copy']).toBe('container');
+    expect(inContainer().lanekeeper.deployment.mappings['job-copy']).toBe('container');
   });
 
   it('refuses the settings of a function', () => {
@@ -84,7 +84,7 @@ describe.each([
       LANEKEEPER_BUCKET: 'ResultsBucket',
       LANEKEEPER_TABLES: expect.stringMatching(/"jobs":"TablesJobs".*"own":"own-table"/),
       LANEKEEPER_TARGETS:
-        '{"commands-copy":"JobcopyMessagesQueue","dead-letters":"JobcopyMessagesDeadLetters"}',
+        '{"job-copy":"JobcopyMessagesQueue","dead-letters":"JobcopyMessagesDeadLetters"}',
       LANEKEEPER_FUNCTION: expect.stringContaining(`"timeout":${timeout},`),
     });
   });

@@ -93,7 +93,7 @@ describe('a config with postgres', () => {
     ]);
     expect(allowed).toContain('dynamodb:PutItem on TablesJobs');
     expect(listKeys(relay, 'LANEKEEPER_TARGETS')).toEqual([
-      ...['commands-copy', 'commands-invoice', 'dead-letters'],
+      ...['dead-letters', 'job-copy', 'job-invoice'],
       ...['outbox-news', 'outbox-orders', 'outbox-partners', 'outbox-warehouse', 'postgres'],
     ]);
     expect(listKeys(relay, 'LANEKEEPER_JOBS')).toEqual(['copy', 'invoice']);
@@ -157,7 +157,7 @@ describe('a config with postgres', () => {
 
   it('lets a function wake the relay and submit jobs, whichever is granted first', () => {
     const { first, second, third, permissions } = shopStack();
-    const both = ['commands-copy', 'commands-invoice', 'postgres'];
+    const both = ['job-copy', 'job-invoice', 'postgres'];
 
     expect([first, second, third].map((each) => listKeys(each, 'LANEKEEPER_TARGETS'))).toEqual([
       both,

@@ -31,11 +31,11 @@ describe('jobs with a shared queue', () => {
     expect(JSON.parse(formatValue(output?.['Value'])).targets).toEqual({
       events: 'Events',
       'wake-ups': 'WakeUps',
-      'commands-mail': 'JobmailMessagesQueue',
-      'commands-welcome': 'JobmailMessagesQueue',
-      'commands-remind': 'JobmailMessagesQueue',
-      'commands-copy': 'JobcopyMessagesQueue',
-      'commands-move': 'JobcopyMessagesQueue',
+      'job-mail': 'JobmailMessagesQueue',
+      'job-welcome': 'JobmailMessagesQueue',
+      'job-remind': 'JobmailMessagesQueue',
+      'job-copy': 'JobcopyMessagesQueue',
+      'job-move': 'JobcopyMessagesQueue',
     });
   });
 

@@ -33,7 +33,7 @@ async function submitJob(backend: TestBackend, job: CountJob, id = 'A1') {
 /** Runs the relay and returns the newest command. */
 async function getLastCommand(backend: TestBackend, id = 'A1') {
   await runRelay(backend);
-  const command = backend.sent.findLast(({ target }) => target === 'commands-count');
+  const command = backend.sent.findLast(({ target }) => target === 'job-count');
   return createRecord(id, { body: command?.entry.body ?? '', group: command?.entry.groupId ?? '' });
 }
 

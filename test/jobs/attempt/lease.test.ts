@@ -302,7 +302,7 @@ describe('a job of hours in the local environment', () => {
 
   it('is retried as soon as the lease of a crashed worker has ended', async () => {
     await using local = await startLongJob();
-    local.faults.crash({ at: 'commit', when: 'after', functionName: 'commands-count' });
+    local.faults.crash({ at: 'commit', when: 'after', functionName: 'job-count' });
     await local.runUntilIdle();
 
     // The crash comes right after a renewal. The next worker allows 2 seconds for clock skew, and 1 for SQS.

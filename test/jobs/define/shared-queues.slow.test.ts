@@ -39,7 +39,7 @@ describe('jobs with a shared queue', () => {
 
   it('all wait while their queue is down, and then run although their keys are equal', async () => {
     await using local = await startLocal({ jobs });
-    local.faults.outage('commands-mail', minutes(2));
+    local.faults.outage('job-mail', minutes(2));
     for (const job of jobs)
       await local.jobs.submit(job, { key: 'one', input: { user: 'ada', isDelayed: false } });
 

@@ -55,14 +55,14 @@ describe.each([1_000, 50_000])('a queue that always shows %i messages', (length)
 
   function startBusyQueue() {
     const local = startMetered({ jobs: [plain] });
-    const { queue } = local.parts.queueWorkers.get('commands-plain.fifo') ?? expect.fail();
+    const { queue } = local.parts.queueWorkers.get('job-plain.fifo') ?? expect.fail();
     queue.countVisible = () => length;
     return { ...local, commands: queue };
   }
 
   it('gets 200 commands within a minute after an outage', async () => {
     await using local = startBusyQueue();
-    local.faults.outage('commands-plain', seconds(610));
+    local.faults.outage('job-plain', seconds(610));
     await local.jobs.submitMany(plain, createRequests(200));
     await local.clock.advance(seconds(610));
 

@@ -144,7 +144,7 @@ describe('a parent', () => {
       job.call('one', double, { input: { customer: 'ada', n: job.generation } }),
     );
     await using local = await startLocal({ jobs: [parent, double] });
-    local.faults.crash({ at: 'save', when: 'before', nth: 2, functionName: 'commands-parent' });
+    local.faults.crash({ at: 'save', when: 'before', nth: 2, functionName: 'job-parent' });
     await local.jobs.submit(parent, request('ada', 0));
 
     await local.runUntilIdle();

@@ -24,7 +24,7 @@ describe('with a dead stream', () => {
     const other = defineJob({ name: 'other', input: task, run: async () => {} });
     await using local = startMetered({ jobs: [plain, other] });
     local.faults.outage('stream', hours(2));
-    const backlog = local.parts.queueWorkers.get('commands-other.fifo');
+    const backlog = local.parts.queueWorkers.get('job-other.fifo');
     backlog?.mapping.stop();
     const requests = range(10_000).map((n) => request('ada', n));
     await local.jobs.submitMany(other, requests);

@@ -32,7 +32,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
     });
     await using local = startMetered({ jobs: [parent, child], workers: 10 });
     // Each batch of 20 children takes two steps, so this is halfway through the list.
-    local.faults.crash({ step: size / 20, functionName: 'commands-parent', worker: 1 });
+    local.faults.crash({ step: size / 20, functionName: 'job-parent', worker: 1 });
     const start = performance.now();
     await local.jobs.submit(parent, request('ada', 0));
 
@@ -75,7 +75,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
 
   it('in a backlog, the timer resends at most one command a minute', async () => {
     await using local = startMetered({ jobs: [plain] });
-    local.parts.queueWorkers.get('commands-plain.fifo')?.mapping.stop();
+    local.parts.queueWorkers.get('job-plain.fifo')?.mapping.stop();
     await local.jobs.submitMany(
       plain,
       range(size).map((n) => request('ada', n)),

@@ -88,7 +88,7 @@ describe('a job whose next attempt is delayed', () => {
 
   it('frees its group if it is cancelled while SQS is down', async () => {
     await using local = await startGroup(['first', 'second']);
-    local.faults.outage('commands-print', minutes(1));
+    local.faults.outage('job-print', minutes(1));
 
     const result = await local.jobs.cancel(local.job, 'first');
     await local.clock.advance(minutes(10));

@@ -122,7 +122,7 @@ describe('an early send', () => {
 describe('an early send that fails', () => {
   it('leaves the job to the relay', async () => {
     await using local = await startLocal({ jobs: [job] });
-    local.faults.outage('commands-count', milliseconds(1));
+    local.faults.outage('job-count', milliseconds(1));
 
     await local.jobs.submit(job, request('a'));
     await local.runUntilIdle();
@@ -144,7 +144,7 @@ describe('an early send that fails', () => {
     const result = await advanceUntilSettled(backend, jobs.submit(job, request('a')));
 
     expect(result.created).toBe(true);
-    expect(listWarnings()).toMatchObject([{ at: testTime(500), target: 'commands-count' }]);
+    expect(listWarnings()).toMatchObject([{ at: testTime(500), target: 'job-count' }]);
     expect(calls[0]?.scope?.isOpen()).toBe(false);
   });
 
@@ -203,6 +203,6 @@ describe('an early send that fails', () => {
     await advanceTo(backend.clock, testTime(60_000));
     await jobs.submit(job, request('e'));
 
-    expect(calls.map(({ target }) => target)).toEqual(['commands-other', 'commands-count']);
+    expect(calls.map(({ target }) => target)).toEqual(['job-other', 'job-count']);
   });
 });

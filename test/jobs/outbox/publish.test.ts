@@ -99,7 +99,7 @@ describe('publishing', () => {
 
     advanceTime(backend, seconds(4));
     expect(await sendAll('b')).toEqual(['outage']);
-    expect(await sendAll('c', 'commands-count')).toEqual(['sent']);
+    expect(await sendAll('c', 'job-count')).toEqual(['sent']);
     advanceTime(backend, seconds(1));
     expect(await sendAll('d')).toEqual(['sent']);
     expect(requests).toEqual(['a', 'a', 'c', 'd']);

@@ -33,7 +33,7 @@ describe('the relay', () => {
     await runRelay(backend);
 
     expect(sentEvents(backend)).toMatchObject([
-      { target: 'commands-count', type: 'count.run', key: 'a' },
+      { target: 'job-count', type: 'count.run', key: 'a' },
     ]);
     expect(backend.sent[0]?.entry.id).toMatch(/^[0-9a-f]{64}$/);
     expect(backend.sentEarly).toMatchObject([backend.sent[0]?.entry]);
@@ -106,7 +106,7 @@ describe('the relay', () => {
 
     await runRelay(backend);
 
-    expect(sentEvents(backend)).toMatchObject([{ target: 'commands-count', key: 'b' }]);
+    expect(sentEvents(backend)).toMatchObject([{ target: 'job-count', key: 'b' }]);
     expect(listTelemetry(backend, 'publish-delayed')).toMatchObject([{ target: 'events' }]);
   });
 

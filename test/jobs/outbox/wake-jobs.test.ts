@@ -138,7 +138,7 @@ describe('the timer', () => {
       status: 'queued',
       version: 2,
     });
-    expect(sentEvents(backend)).toMatchObject([{ target: 'commands-remind' }]);
+    expect(sentEvents(backend)).toMatchObject([{ target: 'job-remind' }]);
     expect(backend.kinds()).toEqual(['timer-ran', 'timer-ran']);
   });
 
@@ -251,7 +251,7 @@ describe('a wake-up message', () => {
     await deliver(backend, 21_000, body, body);
     await deliver(backend, 22_000, body);
 
-    expect(backend.sent).toMatchObject([{ target: 'commands-remind' }]);
+    expect(backend.sent).toMatchObject([{ target: 'job-remind' }]);
   });
 
   it.each([

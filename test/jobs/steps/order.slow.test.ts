@@ -35,7 +35,7 @@ describe('an order', () => {
     async (isApproved, steps, end) => {
       const callCounts = new Set<number>();
       for (let step = 1; ; step++) {
-        const crash = { step, functionName: 'commands-order', worker: 1 };
+        const crash = { step, functionName: 'job-order', worker: 1 };
         const { calls, view, hasCrashed } = await runOrder(isApproved, crash);
 
         expect(view, `crash ${step}`).toMatchObject(end);

@@ -1,6 +1,13 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Backend, defineConsumer, defineJob, type Job, minutes } from '../../../lib/index.ts';
+import {
+  type Backend,
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  type Job,
+  minutes,
+} from '../../../lib/index.ts';
 import {
   type SimulateSettings,
   type SimulationResult,
@@ -103,6 +110,15 @@ describe('a simulation', () => {
 
     expect(result).toMatchObject({ kind: 'passed' });
     expect(result).toMatchObject({ counts: { 'fault crash': expect.any(Number) } });
+  });
+
+  it('does not take a queue whose name begins with job- for the queue of a job', async () => {
+    const pay = definePayJob(() => bank.chargeOnce('key', 'order-1'));
+    const queues = [defineQueue({ name: 'job-results', schema: v.string(), async handle() {} })];
+
+    const result = await simulatePayment(pay, { queues, faults: ['outage'], seeds: 30 });
+
+    expect(result).toMatchObject({ kind: 'passed' });
   });
 
   it.each<[string, () => string]>([

@@ -165,7 +165,7 @@ describe('"Clean up however the job ends"', () => {
     const { local, purchase } = await startShop();
     const requests = fakePartner(200, 400, cancelled(), 200, cancelled(), 200);
     // The worker dies at its fourth save, that of the refund, and every later one before it gets that far.
-    const functionName = 'commands-purchase';
+    const functionName = 'job-purchase';
     local.faults.crash({ at: 'save', when: 'before', functionName, nth: 4 });
     local.faults.crash({ at: 'handle', when: 'before', functionName, nth: 2, times: 100 });
 

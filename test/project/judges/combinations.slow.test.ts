@@ -44,8 +44,8 @@ describe('the planned roles', () => {
 
   it.each([
     ['schedules', 'limit#', 'dynamodb:PutItem on jobs limit#order#'],
-    ['commands-order', 'children#', 'dynamodb:PutItem on jobs children#order-'],
-    ['relay', 'commands-part', 'sqs:SendMessage on commands-part'],
+    ['job-order', 'children#', 'dynamodb:PutItem on jobs children#order-'],
+    ['relay', 'job-part', 'sqs:SendMessage on job-part'],
     ['api', 'inputs/', 's3:PutObject on inputs/order-'],
   ])('are enforced: %s is denied without its grant for %s', async (name, grant, request) => {
     const removeGrant = (roles: Roles): Roles => {

@@ -92,9 +92,7 @@ export async function runShop(account: Account): Promise<void> {
     backend.sender.send('queue-returns', [
       { id: '1', groupId: parseGroupId('a'), body: '"large"' },
     ]),
-    backend.sender.send('commands-chore', [
-      { id: '1', groupId: parseGroupId('a'), body: 'no command' },
-    ]),
+    backend.sender.send('job-chore', [{ id: '1', groupId: parseGroupId('a'), body: 'no command' }]),
     // The function for schedules waits for the next full minute, and submits its tick.
     account.runSchedules(),
   ]);

@@ -133,7 +133,7 @@ function createSimulatedStack({ runOn, ...props }: Settings) {
       name,
       ofFunction(name),
     ]),
-    ...config.jobs.map(({ name }) => [`commands-${name}`, createWorker('Job', name)]),
+    ...config.jobs.map(({ name }) => [`job-${name}`, createWorker('Job', name)]),
     ...consumers.map(({ name }) => [name, createWorker('Consumer', name)]),
     ...queueNames.map((name) => [name, createWorker('Queue', name)]),
   ]);

@@ -41,10 +41,10 @@ export function listAccessRules(names: Names, { functions }: Account): readonly 
 }
 
 function listTargetRules(names: Names, target: string, url: string): readonly Rule[] {
-  const [, kind, name] = /^(commands|consumer)-(.+)/.exec(target) ?? [];
+  const [, kind, name] = /^(job|consumer)-(.+)/.exec(target) ?? [];
   if (target === 'wake-ups') return listQueueRules(url, 'Timer', publishers);
   if (name === undefined || !hasRules(name)) return [];
-  if (kind === 'commands') return listJobRules(names, name, url);
+  if (kind === 'job') return listJobRules(names, name, url);
   return listConsumerRules(names, toFunctionId('Consumer', name), name, url);
 }
 

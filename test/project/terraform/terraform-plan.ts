@@ -86,7 +86,7 @@ function getLogicalId({ address, type, name, index }: PlannedResource): string {
   const [, module, key] = /module\.(?!lanekeeper)(\w+)(?:\["(.+?)"\])?/.exec(address) ?? [];
   return (
     toPascalCase(
-      (key ?? module ?? index ?? name).replace(/^(commands|consumer|queue)-(lanekeeper-)?/, ''),
+      (key ?? module ?? index ?? name).replace(/^(job|consumer|queue)-(lanekeeper-)?/, ''),
     ) + (name === 'dead_letters' ? 'DeadLetters' : suffix)
   );
 }

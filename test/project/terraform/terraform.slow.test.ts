@@ -15,8 +15,8 @@ import { initTofu, type Tofu } from './tofu.ts';
 
 const functionNames = {
   Api: 'shop-api',
-  Export: 'shop-commands-export',
-  Payout: 'shop-commands-payout',
+  Export: 'shop-job-export',
+  Payout: 'shop-job-payout',
   Catalogue: 'shop-consumer-catalogue',
   Relay: 'shop-relay',
   Cleanup: 'shop-cleanup',
@@ -83,7 +83,7 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
   });
 
   it('refuses settings for a function that the config does not have', async () => {
-    editFile('infra/terraform/main.tf', 'commands-payout =', 'payout =');
+    editFile('infra/terraform/main.tf', 'job-payout =', 'payout =');
 
     await expect(tofu('plan', '-refresh=false')).rejects.toThrow(/There is no function payout/);
   });

@@ -96,7 +96,7 @@ async function deploy() {
     signal: shutdown.signal,
     emit: (event) => 'reason' in event && console.log(event),
   });
-  const { 'commands-export.fifo': commands, 'audit.fifo': events } = queues;
+  const { 'job-export.fifo': commands, 'audit.fifo': events } = queues;
   const workers = new Workers([commands?.url ?? '', events?.url ?? ''], {
     ...process.env,
     NODE_COMPILE_CACHE: resolve('node_modules/.cache/compiled'),

@@ -78,6 +78,6 @@ async function submitJob() {
     input: { n: 1 },
   });
   const { id } = submission;
-  const url = String(settings.targets?.['commands-count']);
+  const url = String(settings.targets?.['job-count']);
   return { backend, connectVia, url, id };
 }

@@ -58,7 +58,7 @@ export async function runNinetyDays(jobCount: number) {
 function injectFaults({ faults }: LocalEnvironment): void {
   faults.dropBatch();
   faults.loseResponse('expire');
-  faults.crash({ functionName: 'commands-report', at: 'write', when: 'after' });
+  faults.crash({ functionName: 'job-report', at: 'write', when: 'after' });
   faults.crash({ functionName: 'cleanup', at: 'commit', when: 'before' });
 }
 

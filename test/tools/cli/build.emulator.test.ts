@@ -28,7 +28,7 @@ function createProject(settings?: string) {
 describe('lanekeeper build', () => {
   it('writes a folder for each function of the manifest, and removes those of earlier builds', async () => {
     const { cwd, folder, readManifest } = createProject();
-    mkdirSync(join(folder, 'commands-removed'), { recursive: true });
+    mkdirSync(join(folder, 'job-removed'), { recursive: true });
 
     const { code, stdout } = await runCli(['build'], { cwd });
 
@@ -46,7 +46,7 @@ describe('lanekeeper build', () => {
     await runCli(['build'], { cwd });
 
     expect(read('consumer-catalogue/index.mjs')).toContain('name:"catalogue"');
-    expect(read('commands-export/index.mjs')).not.toContain('name:"catalogue"');
+    expect(read('job-export/index.mjs')).not.toContain('name:"catalogue"');
   });
 
   it('gives a config without jobs no jobs table, topic, relay, timer or cleanup', async () => {

@@ -42,7 +42,7 @@ describe('lanekeeper console', () => {
         mode: 0o700,
       });
     await using cli = spawnCli(['console', '--endpoint', unreachableEndpoint], {
-      env: { ...createUnreachableEnv('commands-count'), PATH: folder, DISPLAY: ':0' },
+      env: { ...createUnreachableEnv('job-count'), PATH: folder, DISPLAY: ':0' },
     });
 
     const [url, token = ''] = await cli.waitForOutput(/http\S+\/(\S+)\/(?=\n)/);
@@ -76,7 +76,7 @@ describe('lanekeeper console for a deployment', () => {
   });
 
   it.each([
-    ['the endpoint is unreachable', 'commands-count', /Could not read.*ECONNREFUSED/],
+    ['the endpoint is unreachable', 'job-count', /Could not read.*ECONNREFUSED/],
     ['the variables name no job and no queue', 'events', /Could not read any job or queue/],
   ])('says on the page that %s, and stops at Ctrl-C', async (_, target, alert) => {
     const env = createUnreachableEnv(target);

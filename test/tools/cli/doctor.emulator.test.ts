@@ -82,7 +82,7 @@ describe('lanekeeper doctor for a stack', () => {
     expect(splitLines(result.stdout)).toEqual([
       `checked  tables: ${Object.values(deployment.settings.tables ?? {}).join(', ')}`,
       `checked  bucket: ${deployment.settings.bucket}`,
-      'checked  targets: events, commands-count, dead-letters, wake-ups',
+      'checked  targets: events, job-count, dead-letters, wake-ups',
       'checked  3 event source mappings, with their queues and functions',
       "checked  this machine's clock",
       'errors: 0, warnings: 0',
@@ -96,8 +96,8 @@ describe('lanekeeper doctor for a stack', () => {
         construct: 'Orders',
         tables: {},
         bucket: '',
-        targets: { Orders: targets?.['commands-count'] },
-        mappings: { Orders: mappings['commands-count'] },
+        targets: { Orders: targets?.['job-count'] },
+        mappings: { Orders: mappings['job-count'] },
       },
     });
     const options = ['--endpoint', emulatorEndpoint, '--stack'];
@@ -116,20 +116,20 @@ describe('lanekeeper doctor for a stack', () => {
     const env = {
       ...deploymentEnv({
         ...deployment.settings,
-        targets: { ...targets, 'commands-bare': bareQueue },
+        targets: { ...targets, 'job-bare': bareQueue },
       }),
       LANEKEEPER_MAPPINGS: JSON.stringify({
         ...mappings,
-        'commands-count': 'container',
-        'commands-bare': 'container',
+        'job-count': 'container',
+        'job-bare': 'container',
       }),
     };
 
     const { stdout } = await doctor([], env);
 
     expect(splitLines(stdout).filter((line) => line.startsWith('error '))).toEqual([
-      expect.stringMatching(/queue-retention-short: .*commands-bare/),
-      expect.stringMatching(/queue-without-dead-letters: .*commands-bare/),
+      expect.stringMatching(/queue-retention-short: .*job-bare/),
+      expect.stringMatching(/queue-without-dead-letters: .*job-bare/),
     ]);
   });
 
@@ -143,7 +143,7 @@ describe('lanekeeper doctor for a stack', () => {
   });
 
   it('finds the resources in the variables, prints an error as JSON, and exits with 1', async () => {
-    const source = await readQueueArn(deployment.settings.targets?.['commands-count'] ?? '');
+    const source = await readQueueArn(deployment.settings.targets?.['job-count'] ?? '');
     const id = await createMapping(deployment.name, source, {
       ...queueMappingSettings,
       Enabled: false,
@@ -153,7 +153,7 @@ describe('lanekeeper doctor for a stack', () => {
       ...deploymentEnv(deployment.settings),
       LANEKEEPER_MAPPINGS: JSON.stringify({
         ...deployment.settings.mappings,
-        'commands-count': id,
+        'job-count': id,
       }),
     });
 

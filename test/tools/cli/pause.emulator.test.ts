@@ -6,7 +6,7 @@ import { parseJsonLines } from '../../support/cli.ts';
 import { createCliDeployment } from './deployment.ts';
 
 const { settings, lanekeeper } = await createCliDeployment();
-const queueArn = await readQueueArn(settings.targets?.['commands-count'] ?? '');
+const queueArn = await readQueueArn(settings.targets?.['job-count'] ?? '');
 const lambda = new LambdaClient({});
 
 describe('lanekeeper queues pause and resume', () => {

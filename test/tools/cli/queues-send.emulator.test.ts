@@ -54,7 +54,7 @@ describe('lanekeeper queues send', () => {
     const env = deploymentEnv({
       tables: {},
       bucket: 'none',
-      targets: { 'commands-count': QueueUrl },
+      targets: { 'job-count': QueueUrl },
     });
 
     const { stderr } = await runCli(['queues', 'send', 'count', '{}', '--group=A'], { env });

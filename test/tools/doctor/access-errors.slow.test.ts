@@ -73,7 +73,7 @@ async function checkAgainst(responses: Readonly<Record<Service, ErrorResponse>>)
     tables: { jobs: 'my-jobs', messages: 'my-messages' },
     bucket: 'my-results',
     targets: {
-      'commands-count': `${server.url}/000000000000/my-commands.fifo`,
+      'job-count': `${server.url}/000000000000/my-commands.fifo`,
       events: 'arn:aws:sns:eu-central-1:000000000000:my-events.fifo',
       bus: 'arn:aws:events:eu-central-1:000000000000:event-bus/mine',
     },
@@ -203,7 +203,7 @@ describe('the doctor, when AWS responds with errors', () => {
 
     expect(failures[3]).toMatchObject({
       code: 'check-failed',
-      message: expect.stringMatching(/configured as "commands-count".*KmsDisabled/),
+      message: expect.stringMatching(/configured as "job-count".*KmsDisabled/),
     });
   });
 });

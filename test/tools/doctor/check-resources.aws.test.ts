@@ -179,7 +179,7 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
   });
 
   it('reports queues and topics that are not FIFO', async () => {
-    const targets = { events: await createTopic({}), 'commands-count': await createQueue({}) };
+    const targets = { events: await createTopic({}), 'job-count': await createQueue({}) };
 
     const failures = await checkResources({ ...resources.settings, targets });
 
@@ -190,7 +190,7 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
       },
       {
         code: 'queue-not-fifo',
-        message: `the queue "${targets['commands-count']}" (configured as "commands-count") is a standard queue, which doesn't keep messages in order. Create a FIFO queue, whose name ends in .fifo, and put it into LANEKEEPER_TARGETS`,
+        message: `the queue "${targets['job-count']}" (configured as "job-count") is a standard queue, which doesn't keep messages in order. Create a FIFO queue, whose name ends in .fifo, and put it into LANEKEEPER_TARGETS`,
       },
     ]);
   });
@@ -205,7 +205,7 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
       tables: { ...resources.settings.tables, own: 'missing', messages: 'missing' },
       bucket: 'missing-bucket',
       targets: {
-        'commands-count': url,
+        'job-count': url,
         events: arn('sns', 'missing.fifo'),
         mine: arn('sqs', 'missing.fifo'),
         bus: arn('events', 'event-bus/missing'),
@@ -223,7 +223,7 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
     expect(failures.map(({ message }) => message)).toMatchObject([
       `the table "missing" (configured as "messages", "own") does not exist in ${region}. Create it, or correct LANEKEEPER_TABLES`,
       `the bucket "missing-bucket" does not exist in ${region}. Create it, or correct LANEKEEPER_BUCKET`,
-      `the queue "${url}" (configured as "commands-count") does not exist in ${region}. Create it, or correct LANEKEEPER_TARGETS`,
+      `the queue "${url}" (configured as "job-count") does not exist in ${region}. Create it, or correct LANEKEEPER_TARGETS`,
       expect.stringContaining('(configured as "events")'),
       expect.stringContaining('(configured as "mine")'),
       expect.stringContaining('(configured as "bus")'),

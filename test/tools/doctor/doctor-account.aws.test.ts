@@ -153,7 +153,7 @@ describe('the doctor’s check of the size of messages', () => {
     const QueueUrl = await resolveQueueUrl(sqs, deadLetterArn);
     await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes }));
 
-    expect(await listFindings(await addReader('commands-count', url))).toMatchObject(
+    expect(await listFindings(await addReader('job-count', url))).toMatchObject(
       [url, QueueUrl].map((queue) => ({
         code: 'queue-messages-small',
         message: expect.stringContaining(
@@ -190,7 +190,7 @@ describe('the doctor’s check of a standard queue', () => {
   });
 
   it('refuses it for a job', async () => {
-    expect(await listCodes(await addReader('commands-count', await createPair()))).toEqual([
+    expect(await listCodes(await addReader('job-count', await createPair()))).toEqual([
       'error queue-not-fifo',
     ]);
   });

@@ -64,8 +64,8 @@ describe('the doctor', () => {
       Enabled: false,
     });
     const settings = {
-      ...withMapping('commands-count', id),
-      targets: { ...deployment.settings.targets, 'commands-count': queue },
+      ...withMapping('job-count', id),
+      targets: { ...deployment.settings.targets, 'job-count': queue },
     };
 
     expect(await findCodes(settings)).toEqual(['error mapping-disabled']);
@@ -75,7 +75,7 @@ describe('the doctor', () => {
         level: 'error',
         code: 'mapping-missing',
         message: expect.stringContaining(
-          `the event source mapping "${id}" (configured as "commands-count") does not`,
+          `the event source mapping "${id}" (configured as "job-count") does not`,
         ),
       },
     ]);
@@ -133,10 +133,10 @@ describe('the doctor', () => {
     await new LambdaClient({}).send(
       new PutFunctionRecursionConfigCommand({ FunctionName, RecursiveLoop: 'Terminate' }),
     );
-    const queue = await readQueueArn(deployment.settings.targets?.['commands-count'] ?? '');
+    const queue = await readQueueArn(deployment.settings.targets?.['job-count'] ?? '');
     const id = await createMapping(FunctionName, queue, queueMappingSettings);
 
-    expect((await runDoctor(withMapping('commands-count', id))).findings).toMatchObject([
+    expect((await runDoctor(withMapping('job-count', id))).findings).toMatchObject([
       {
         level: 'warning',
         code: 'recursion-terminated',
@@ -154,8 +154,8 @@ describe('the doctor', () => {
       queueMappingSettings,
     );
     const settings = {
-      ...withMapping('commands-count', id),
-      targets: { ...deployment.settings.targets, 'commands-count': QueueUrl },
+      ...withMapping('job-count', id),
+      targets: { ...deployment.settings.targets, 'job-count': QueueUrl },
     };
     const Attributes = { VisibilityTimeout: '359', RedrivePolicy: '' };
 

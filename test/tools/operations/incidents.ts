@@ -132,7 +132,7 @@ export function startShop(hooks: SimulationHooks = {}) {
     if (troubles.has('events-rejected')) throw permanent('too-large', 'the message is too large');
     publish(message);
   };
-  const worker = parts.queueWorkers.get('commands-invoice.fifo')?.lambda;
+  const worker = parts.queueWorkers.get('job-invoice.fifo')?.lambda;
   if (worker === undefined || !('invoke' in worker)) throw new Error('invoice has no function');
   const invoke = worker.invoke.bind(worker);
   worker.invoke = (event) =>
@@ -238,7 +238,7 @@ export const incidents = {
     ...troubleFor(minutes(20), 'events-rejected'),
     repair: ({ source }) => expectDone(applyQueueAction(source, { kind: 'resend' })),
   },
-  'the queue of a job refuses its messages': outageFor(minutes(20), 'commands-invoice'),
+  'the queue of a job refuses its messages': outageFor(minutes(20), 'job-invoice'),
   'a function cannot start': troubleFor(minutes(20), 'cannot-start'),
 } satisfies Record<string, Incident>;
 

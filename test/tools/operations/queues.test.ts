@@ -39,7 +39,7 @@ describe('the overview of queues', () => {
 });
 
 describe('the name of a queue', () => {
-  it.each(['report', 'commands-report', 'commands-report.fifo'])('can be %s', async (name) => {
+  it.each(['report', 'job-report', 'job-report.fifo'])('can be %s', async (name) => {
     await using shop = startShop();
 
     expect(await findQueue(shop.source, name)).toMatchObject({ name: 'report', kind: 'job' });

@@ -31,7 +31,7 @@ variable "targets" {
 }
 
 variable "functions" {
-  description = "Additions to single functions, by an id such as commands-export, consumer-catalogue or queue-orders."
+  description = "Additions to single functions, by an id such as job-export, consumer-catalogue or queue-orders."
   type = map(object({
     environment     = optional(map(string), {})
     statements      = optional(list(object({ Action = list(string), Resource = list(string) })), [])

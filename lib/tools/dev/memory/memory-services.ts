@@ -132,7 +132,7 @@ export class MemoryServices implements Services, Disposable {
 
   /** Lets the commands of a job that the config lacks wait in its queue, so that it runs as soon as it is listed. */
   #connectUnlistedJob(target: string): void {
-    const prefix = targets.commands('');
+    const prefix = targets.job('');
     if (this.#sqs.sendTargets.has(target) || !target.startsWith(prefix)) return;
     const job = target.slice(prefix.length);
     const queue = this.#sqs.open(planQueue({ kind: 'job', name: job }));

@@ -74,9 +74,8 @@ export function createCommandChecker(): Checker {
     checkEffect(effect) {
       for (const job of findWrittenJobs(effect))
         if (job.status === 'queued')
-          allowedSends.add(describe(targets.commands(job.name), createCommand(job)));
-      if (effect.kind !== 'send' || !effect.target.startsWith(targets.commands('')))
-        return undefined;
+          allowedSends.add(describe(targets.job(job.name), createCommand(job)));
+      if (effect.kind !== 'send' || !effect.target.startsWith(targets.job(''))) return undefined;
       const { actor, target, messages } = effect;
       const message = messages.find((sent) => !allowedSends.has(describe(target, sent)));
       if (message === undefined) return undefined;
@@ -93,7 +92,7 @@ export function createEventDelayChecker({ faults }: LocalParts): Checker {
   const publishedIds = new Set<string>();
   const isHarmless = ({ kind, target }: TriggeredFault) =>
     kind === 'outage'
-      ? target === 'stream' || target.startsWith(targets.commands(''))
+      ? target === 'stream' || target.startsWith(targets.job(''))
       : kind === 'dropBatch' || kind === 'deliverTwice';
   const commitTimes = new Map<string, Effect['time']>();
 

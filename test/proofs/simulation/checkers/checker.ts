@@ -44,7 +44,7 @@ export function isCrash({ before, after }: RowTransition): boolean {
   return after.crashes > before.crashes;
 }
 
-export const isJobWorker = (actor: string): boolean => actor.startsWith('commands-');
+export const isJobWorker = (actor: string): boolean => actor.startsWith('job-');
 
 /** Whether any of these faults has triggered so far. */
 export function hadFault({ faults }: LocalParts, ...kinds: readonly (keyof Faults)[]): boolean {

@@ -5,7 +5,7 @@ import type { Workload } from './workloads.ts';
 /** One target refuses messages for up to hours, beside healthy ones. More arrive for it before it has caught up. */
 export function generateBrokenTarget(pick: Picker): Workload {
   const job = pick.oneOf(['task', 'ordered', 'ordered']);
-  const service = pick.oneOf(['events', `commands-${job}`]);
+  const service = pick.oneOf(['events', `job-${job}`]);
   const duration = pick.oneOf([minutes(20), hours(1), hours(3)]);
   const submit = (key: string, wait = zero) => ({ ...pick.submitAction(key, wait), job });
   const start = minutes(1);
@@ -31,7 +31,7 @@ export function generateLossAtBrokenTarget(pick: Picker): Workload {
     actions: [submit, { ...submit, key: 'b' }],
     faults: [
       { kind: 'dropBatch', start: zero },
-      { kind: 'outage', service: `commands-${submit.job}`, start: minutes(1), duration: hours(1) },
+      { kind: 'outage', service: `job-${submit.job}`, start: minutes(1), duration: hours(1) },
     ],
   };
 }

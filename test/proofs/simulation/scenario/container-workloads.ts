@@ -94,7 +94,7 @@ export function generateContestedLease(pick: Picker): Workload {
 export function generateFrozenContainer(pick: Picker): Workload {
   const thawAt = seconds(pick.oneOf([175, 183, 200, 200, 300, 300]));
   const target = {
-    functionName: 'commands-task',
+    functionName: 'job-task',
     at: 'commit',
     when: 'after',
     nth: pick.oneOf([1, 2, 2, 3, 4]),

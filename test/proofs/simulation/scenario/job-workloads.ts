@@ -13,7 +13,7 @@ export function generateZombieWorker(pick: Picker): Workload {
     pick.jobAction(),
   ];
   const target: FaultTarget = {
-    functionName: `commands-${job}`,
+    functionName: `job-${job}`,
     at: pick.oneOf(['complete', 'complete', 'wait', 'commit', 'write', 'handle']),
     when: pick.oneOf(['before', 'before', 'before', 'after']),
     nth: pick.oneOf([1, 1, 1, 2]),
@@ -132,7 +132,7 @@ export function generateUnconfirmedClaim(pick: Picker): Workload {
 /** A second attempt freezes just before it completes. The sweeper runs in the meantime, but no other worker runs. */
 export function generateLateCompletion(pick: Picker): Workload {
   const job = pick.jobName();
-  const target: FaultTarget = { functionName: `commands-${job}`, at: 'complete', when: 'before' };
+  const target: FaultTarget = { functionName: `job-${job}`, at: 'complete', when: 'before' };
   return {
     actions: [{ ...pick.submitAction('a', minutes(1)), job, behaviour: 'retry-later' }],
     faults: [
@@ -146,7 +146,7 @@ export function generateLateCompletion(pick: Picker): Workload {
 export function generateCrashLoop(pick: Picker): Workload {
   const job = pick.jobName();
   const target: FaultTarget = {
-    functionName: `commands-${job}`,
+    functionName: `job-${job}`,
     at: pick.oneOf(['handle', 'complete', 'write']),
     when: 'before',
     times: pick.oneOf([2, 4, 20, 20, 20]),

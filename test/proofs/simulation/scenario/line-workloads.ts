@@ -58,7 +58,7 @@ export function generateCrashUnderRate(pick: Picker): Workload {
     (key) => ({ ...pick.submitAction(key, zero), job: 'limited', group: key }) as const,
   );
   const target = {
-    functionName: 'commands-limited',
+    functionName: 'job-limited',
     at: 'claim',
     when: pick.oneOf(['before', 'after', 'after']),
     times: pick.oneOf([1, 2, 6]),
@@ -145,7 +145,7 @@ export function generateCloseJoin(pick: Picker): Workload {
   const fields = { job: 'ordered', group: 'A', behaviour: 'no-result', sendsEarly: true } as const;
   // The worker claims, reports progress and completes. Its fourth commit frees the turn.
   const target = {
-    functionName: 'commands-ordered',
+    functionName: 'job-ordered',
     at: 'commit',
     when: 'before',
     nth: 4,
@@ -201,7 +201,7 @@ export function generateFamily(pick: Picker): Workload {
 
 function pickFaults(pick: Picker, job: JobName): readonly PlannedFault[] {
   const target = {
-    functionName: pick.oneOf([`commands-${job}`, `commands-${job}`, 'relay', 'wake-ups']),
+    functionName: pick.oneOf([`job-${job}`, `job-${job}`, 'relay', 'wake-ups']),
     at: 'commit',
     when: pick.oneOf(['before', 'after']),
     nth: pick.oneOf([1, 1, 5, 9, 13]) + pick.oneOf([0, 1, 2, 3]),

@@ -81,7 +81,7 @@ export function generateReusedKey(pick: Picker): Workload {
   const retention = hours(26);
   const freezePoint = pick.oneOf([
     {
-      functionName: `commands-${job}`,
+      functionName: `job-${job}`,
       at: pick.oneOf(['claim', 'claim', 'complete', 'commit', 'write']),
     },
     { functionName: 'relay', at: 'publish' },

@@ -117,7 +117,7 @@ async function causeProblems(
   const frozen = local.faults.freeze({
     at: 'claim',
     when: 'after',
-    functionName: 'commands-month-end',
+    functionName: 'job-month-end',
   });
   await local.clock.advance(minutes(10));
   frozen.thaw();

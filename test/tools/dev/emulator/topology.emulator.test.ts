@@ -41,10 +41,10 @@ const fifoQueue = (...targets: string[]): Queue => ({
 });
 
 const everywhere: readonly Queue[] = [
-  fifoQueue('commands-child'),
-  fifoQueue('commands-parent'),
-  fifoQueue('commands-render'),
-  fifoQueue('commands-mail', 'commands-remind', 'commands-welcome'),
+  fifoQueue('job-child'),
+  fifoQueue('job-parent'),
+  fifoQueue('job-render'),
+  fifoQueue('job-mail', 'job-remind', 'job-welcome'),
   fifoQueue('outbox-orders', 'queue-orders'),
   { targets: ['queue-uploads'], fifo: false, maxReceiveCount: 1_000 },
   fifoQueue('consumer-audit', 'events'),
@@ -147,8 +147,8 @@ it('startLocal runs the workers in containers that have no event source mapping 
     ({ planned }) => !mapped.includes(`${deployedTargets[planned.id]}`),
   );
 
-  expect(inContainers.map(({ queue }) => queue.name)).toEqual(['commands-render.fifo', 'uploads']);
-  expect(unmapped.map(({ queue }) => queue.name)).toEqual(['commands-render.fifo', 'uploads']);
+  expect(inContainers.map(({ queue }) => queue.name)).toEqual(['job-render.fifo', 'uploads']);
+  expect(unmapped.map(({ queue }) => queue.name)).toEqual(['job-render.fifo', 'uploads']);
 });
 
 function synthesize(): Template {
