@@ -101,11 +101,9 @@ async function processMessage(delivery: Delivery): Promise<Outcome> {
   // Without the row nothing is counted or saved, and `attempt` stays SQS's receive count.
   if (row === undefined) return decideOutcome(delivery, attemptMessage);
 
+  if (row.skipReason !== undefined) return skipMessage(delivery, row);
+
   const next = addPastFailures(delivery, row, row.failures + row.crashes + 1);
-  if (row.skipReason !== undefined) {
-    const failure = fatal('skipped', `an operator has skipped this message: ${row.skipReason}`);
-    return runAndSave(next, row, () => sendToDeadLetterQueue(next, failure));
-  }
   const start = await recordStart(delivery, row);
   switch (start.kind) {
     case 'run': {
@@ -124,6 +122,15 @@ async function processMessage(delivery: Delivery): Promise<Outcome> {
     default:
       return assertNever(start);
   }
+}
+
+/** The dead letter keeps the error and the number of attempts, for whoever looks at it days later. */
+function skipMessage(delivery: Delivery, row: FailureRow): Promise<Outcome> {
+  const { failing, skipReason } = row;
+  const error = failing ? `. Its error: ${failing.failure.code}: ${failing.failure.message}` : '';
+  const failure = fatal('skipped', `an operator has skipped this message: ${skipReason}${error}`);
+  const last = addPastFailures(delivery, row, failing?.attempts ?? row.failures);
+  return runAndSave(last, row, () => sendToDeadLetterQueue(last, failure));
 }
 
 /** Returns the delivery with what the row knows of earlier attempts. `attempt` is the number that the handler sees. */

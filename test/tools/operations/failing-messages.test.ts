@@ -114,6 +114,18 @@ describe('a message that blocks its group', () => {
     );
   });
 
+  it('keeps its error and its attempts in the dead letter of a skip', async () => {
+    await using shop = await startWebhooks();
+    await shop.local.clock.advance(hours(1));
+    const attempt = shop.local.telemetry('message-failed').length;
+
+    await shop.act('skip-message');
+
+    const reason = expect.stringMatching(/^an operator has skipped .* Its error: .*RangeError/);
+    expect(shop.queue.deadLetters()).toMatchObject([{ reason }]);
+    expect(shop.local.telemetry('message-dead-lettered')).toMatchObject([{ attempt }]);
+  });
+
   it('is skipped at its next attempt if SQS refuses the receipt handle', async () => {
     await using shop = await startWebhooks();
     shop.source.queues.makeVisible = async () => false;
