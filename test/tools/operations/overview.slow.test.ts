@@ -152,7 +152,7 @@ describe('the overview', () => {
     expect(jobs).toMatchObject([{ id: createJobId('order', 'true') }]);
   });
 
-  it('says when a job first found which host down, and when it gives up', async () => {
+  it('says since when a job has been waiting for which host, and when it gives up', async () => {
     const response = { status: 503, url: 'https://crm.example/ada', headers: new Headers() };
     const run = () => Promise.reject(httpFailure(response));
     const sync = defineJob({ name: 'sync', input: v.null(), run });
@@ -161,7 +161,7 @@ describe('the overview', () => {
     await local.clock.advance(minutes(11));
 
     expect(formatText((await readOverview(source)).alerts[0]?.detail ?? [])).toMatch(
-      /^It last got "http-503". It first found the host "crm.example" unavailable at 2026-05-01T12:00.* after 2026-05-02T12:00/,
+      /^It last got "http-503". It has been waiting for the host "crm.example" since 2026-05-01T12:00.* beyond 2026-05-02T12:00/,
     );
   });
 

@@ -96,7 +96,7 @@ export function describeOutage({ catalog }: JobSource, job: JobRow, subject = 'I
   const service = typeof host === 'string' ? say`the host ${code(host)}` : 'a service';
   const limit = catalog.jobs.find(({ name }) => name === job.name)?.maxUnavailable;
   const end = limit === undefined ? code('retry.maxUnavailable') : time(addDuration(since, limit));
-  return say`${subject} first found ${service} unavailable at ${time(since)}. If it still does after ${end}, it uses up its attempts and fails.`;
+  return say`${subject} has been waiting for ${service} since ${time(since)}. If that is unavailable beyond ${end}, the job uses up its attempts and fails.`;
 }
 
 function describeQueued({ changedAt }: JobRow, now: Instant): State {
