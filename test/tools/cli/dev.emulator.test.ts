@@ -130,12 +130,12 @@ describe('lanekeeper dev --endpoint', () => {
       });
       return Object.keys(JSON.parse(output.toString())).sort();
     };
-    expect(readTargets()).toEqual(['job-first', 'events', 'wake-ups']);
+    expect(readTargets()).toEqual(['events', 'job-first', 'wake-ups']);
 
     writeConfig(cwd, configWithJobs('first', 'second'));
     await cli.waitForOutput(/reloaded .*added second/);
 
-    expect(readTargets()).toEqual(['job-first', 'job-second', 'events', 'wake-ups']);
+    expect(readTargets()).toEqual(['events', 'job-first', 'job-second', 'wake-ups']);
     expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });
   });
 });
