@@ -23,7 +23,10 @@ async function putAlarm(construct: string, changes: Partial<PutMetricAlarmInput>
     AlarmActions: [topic],
     OKActions: [topic],
     Namespace: 'lanekeeper',
-    MetricName: 'faults',
+    // LocalStack evaluates a new alarm in the background, which could overwrite the state that a test has just set.
+    // An alarm keeps its state if its metric has no data, and it ignores missing data.
+    MetricName: 'never-written',
+    TreatMissingData: 'ignore',
     Statistic: 'Sum',
     Period: 300,
     EvaluationPeriods: 1,
