@@ -26,12 +26,13 @@ export function generateCrashingMessage(pick: Picker): Workload {
 }
 
 /**
- * The write that counts a failure arrives a second time, after the message has failed again. The first retry comes within
- * 10 seconds. A much later write would find that the message has succeeded, and that its count is gone.
+ * The write that counts a failure arrives a second time. After 11 seconds, it finds that the message has failed again.
+ * After minutes, it usually finds that the message has succeeded, and that its count is gone.
  */
 export function generateRepeatedFailure(pick: Picker): Workload {
   const send = { ...pick.sendAction(minutes(5)), body: { ...healthy, failures: 3 } };
-  return { actions: [send], faults: repeatCommits(zero, seconds(11)) };
+  const delay = pick.oneOf([seconds(11), seconds(11), minutes(1), minutes(3)]);
+  return { actions: [send], faults: repeatCommits(zero, delay) };
 }
 
 /** A worker loses so much time after the first message of its batch that it can't start the others. */
