@@ -8,7 +8,7 @@ import {
   type SendResult,
 } from '../../core/ports/sender.ts';
 import type { Visibility } from '../../core/ports/visibility.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
+import { sizeLimits, targets } from '../../core/resources/resources.ts';
 import type { FaultInjector } from '../faults/faults.ts';
 import type { MemoryQueue } from './fifo-queue.ts';
 import {
@@ -21,19 +21,19 @@ import {
 export type SendTarget = MemoryQueue | MemoryTopic;
 
 export function createMemorySender(
-  targets: ReadonlyMap<string, SendTarget>,
+  targetsByName: ReadonlyMap<string, SendTarget>,
   faults?: FaultInjector,
 ): Sender {
   return {
-    knows: (name) => targets.has(name),
+    knows: (name) => targetsByName.has(name),
     async countMessages(name) {
-      const target = targets.get(name);
+      const target = targetsByName.get(name);
       if (target === undefined || target instanceof MemoryTopic) return undefined;
       return faults?.isDown(getServiceName(name, target)) ? undefined : target.countVisible();
     },
     async send(name, messages, scope) {
       checkSendRequest(messages);
-      const target = targets.get(name);
+      const target = targetsByName.get(name);
       if (target === undefined)
         return messages.map(() => ({
           kind: 'outage',
@@ -63,7 +63,7 @@ export function createMemorySender(
 
 /** An outage of a shared queue affects the targets of all its jobs. */
 function getServiceName(name: string, target: SendTarget): string {
-  const isJobQueue = name.startsWith('job-') && !(target instanceof MemoryTopic);
+  const isJobQueue = name.startsWith(targets.job('')) && !(target instanceof MemoryTopic);
   return isJobQueue ? target.name.replace(/\.fifo$/, '') : name;
 }
 
