@@ -13,6 +13,7 @@ export interface FailureText {
   readonly expected?: true;
 }
 
+/** The size of a stored failure as JSON, with its facts. */
 export const maxFailureBytes = 4_096;
 
 /**
@@ -73,6 +74,7 @@ function toStorableFact(facts: FailureFacts, name: string): Json | undefined {
   if (problem !== undefined) return problem;
   const json = JSON.stringify(facts[name]);
   // The facts are nested inside a job's row, which uses up four of DynamoDB's levels.
+  // At module level, this object would stay in every bundle, because esbuild doesn't drop a spread.
   const factFormat = { ...rowFormat, maxDepth: rowFormat.maxDepth - 4 };
   // JSON that DynamoDB's own types can't hold, such as 1e-200, is kept as text.
   return findFactProblem(facts[name], factFormat) === undefined ? JSON.parse(json) : json;

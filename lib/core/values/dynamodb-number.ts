@@ -45,6 +45,7 @@ export function isNumeric(value: unknown): value is Numeric {
   return typeof value === 'number' || typeof value === 'bigint' || isLongDecimal(value);
 }
 
+/** Reads the tag, because `instanceof` would keep the class in bundles that never create one. */
 const isLongDecimal = (value: unknown): boolean =>
   (value as LongDecimal | undefined)?.[Symbol.toStringTag] === 'LongDecimal';
 

@@ -4,6 +4,7 @@ export const operationsSql = `
 create or replace function lanekeeper.backlog(request text) returns text
 language sql security definer set search_path = pg_catalog, pg_temp set jit = off as $$
   with oldest as (
+    -- The index begins with the target, so each target is read by itself.
     select of_target.* from lanekeeper.targets, lateral (
       select position, id, target, group_id, committed_at from lanekeeper.outbox
       where target = targets.name and position is not null order by position limit 10000) as of_target

@@ -87,7 +87,10 @@ export function describeRemoval({ catalog }: JobSource, job: JobRow): Text | und
   return say`The config no longer has the job ${job.name}, so nothing will run it. Add it again, or cancel this job.`;
 }
 
-/** A row only knows what its own attempts have met. The service may have gone down earlier, and may be back. */
+/**
+ * Says which service a job waits for, since when, and when it gives up. It speaks of the job and not of the service,
+ * because a row only knows what its own attempts have met: the service may have gone down earlier, and may be back.
+ */
 export function describeOutage({ catalog }: JobSource, job: JobRow, subject = 'It') {
   const { unavailableSince: since, failure } = job;
   if (hasEnded(job) || since === undefined || failure === undefined) return undefined;
