@@ -126,7 +126,9 @@ export function findUnpublished({ events, published }: JobRow): StoredEvent | un
   return events.find(({ sequence }) => sequence > published);
 }
 
-const noBacklog = 'All events are published.';
+/** While the relay is down, new events are unpublished although the backlog is empty. */
+export const noBacklog =
+  'No event waits for a retry. This leaves out new events, which wait for the relay.';
 
 export async function previewResend(source: JobSource): Promise<Preview> {
   const backlog = await readBacklog(source, limits.page);

@@ -32,7 +32,10 @@ describe('lanekeeper outbox list', () => {
 
     const { code, stdout } = await lanekeeper('outbox', 'list');
 
-    expect([code, stdout]).toEqual([0, 'no events wait to be sent\n']);
+    expect([code, stdout]).toEqual([
+      0,
+      'No event waits for a retry. This leaves out new events, which wait for the relay.\n',
+    ]);
   });
 
   it('lists the events that were not accepted, oldest first, up to the limit', async () => {

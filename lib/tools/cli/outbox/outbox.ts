@@ -1,7 +1,7 @@
 import { updateJob } from '../../../jobs/engine.ts';
 import { createEngine } from '../../../jobs/outbox/early-send.ts';
 import { buildTransition } from '../../../jobs/row/job-writes.ts';
-import { findUnpublished, readBacklog } from '../../operations/events.ts';
+import { findUnpublished, noBacklog, readBacklog } from '../../operations/events.ts';
 import { formatDistance } from '../../operations/format.ts';
 import { runQueueAction } from '../actions.ts';
 import { configOption, defineCommand, parseInteger } from '../command.ts';
@@ -53,7 +53,7 @@ export const outboxList = defineCommand({
       'next try': nextTry && formatDistance(nextTry, now),
       error,
     }));
-    printList(events, rows.length > 0 ? formatTable(rows) : ['no events wait to be sent']);
+    printList(events, rows.length > 0 ? formatTable(rows) : [noBacklog]);
     return 'succeeded';
   },
 });

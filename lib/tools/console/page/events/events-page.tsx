@@ -31,11 +31,13 @@ export function EventsPage() {
           <QueueButton label="Resend now" request={{ kind: 'resend' }} />
         </div>
       </Title>
-      <p class="intro">An event is kept until the relay or the timer has published it.</p>
+      <p class="intro">
+        These events could not be published. New ones wait for the relay, and are not listed.
+      </p>
       <Loaded poll={poll}>
         {(section) => (
           <section class="card">
-            <ListSection section={section} subject="the events" empty="No event is late.">
+            <ListSection section={section} subject="the events" empty="No event waits for a retry.">
               {(events) => <Table rows={events} columns={columns} getKey={({ event }) => event} />}
             </ListSection>
           </section>
