@@ -66,6 +66,6 @@ function reportAlarm(
     Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why.`,
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
-  const detail = say`It began at ${time(since)}, and nothing else here explains it. After a repair, it takes up to 20 minutes to clear. Otherwise ${advice ?? `it means: ${meaning}`}`;
+  const detail = say`It began at ${time(since)}. If you have just repaired the cause, the alarm clears within 20 minutes. If you have not, ${advice ?? `it means: ${meaning}`}`;
   return { kind: 'alarm', title, detail };
 }

@@ -110,7 +110,7 @@ function describeQueued({ changedAt }: JobRow, now: Instant): State {
     predicate: say`is queued, and waits for a worker`,
     outlook:
       age < thresholds.overdue
-        ? say`If you do nothing, the next free worker runs it.`
+        ? say`If you do nothing, the next free worker runs it, unless its queue is paused.`
         : say`No worker has taken it for ${formatAge(age)}, so look for a paused queue, or too few workers.`,
   };
 }
