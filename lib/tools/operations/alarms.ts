@@ -63,9 +63,9 @@ function reportAlarm(
   // The description sends the reader to `status`, which is where they are.
   const meaning = description.replace(/ "lanekeeper status[^"]*" says more\./, '');
   const advice = {
-    Failing: `If you have not, the function ${subject} probably crashes or can't start. Its log in CloudWatch says why.`,
-    Waiting: `If you have not, the function ${subject} fails, has too few workers, or works through one long group.`,
+    Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why.`,
+    Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
-  const detail = say`It began at ${time(since)}. If you have just repaired the cause, the alarm clears within 20 minutes. ${advice ?? meaning}`;
+  const detail = say`It began at ${time(since)}. If its cause is over, it clears within 20 minutes. If not, ${advice ?? `this still holds: ${meaning}`}`;
   return { kind: 'alarm', title, detail };
 }

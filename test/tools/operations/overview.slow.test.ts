@@ -220,7 +220,9 @@ describe('the overview', () => {
       expect.stringMatching(/^Group ada of payout/),
       'The alarm shop/Lanekeeper/transfer/Blocked is firing',
     ]);
-    expect(toWords(alerts[2]?.detail)).toMatch(/just repaired.* A group waits. See the docs$/);
+    expect(toWords(alerts[2]?.detail)).toMatch(
+      /If not, this still holds: A group waits. See the docs$/,
+    );
   });
 
   it.each([
