@@ -32,7 +32,7 @@ export function EventsPage() {
         </div>
       </Title>
       <p class="intro">
-        These events could not be published. New ones wait for the relay, and are not listed.
+        An event is listed here if publishing it has failed. New events wait for the relay.
       </p>
       <Loaded poll={poll}>
         {(section) => (

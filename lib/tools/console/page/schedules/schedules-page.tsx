@@ -61,7 +61,7 @@ function LastJob({ schedule: { lastJob, lastTick } }: { schedule: ScheduleView }
       <Icon class={tone} />
       <a href={toAddress({ kind: 'job', id: lastJob.id })}>{lastJob.status}</a>{' '}
       <small>
-        <Time time={lastTick} as="distance" />
+        (scheduled <Time time={lastTick} as="distance" />)
       </small>
     </>
   );
