@@ -144,6 +144,8 @@ describe('a message that blocks its group', () => {
     await applyQueueAction(shop.source, { kind: 'pause', queue: 'webhooks' });
 
     expect(await shop.act('skip-message')).toMatch(/^done: .* after you resume its queue/);
+    const { alerts } = await readOverview(shop.source);
+    expect(formatText(alerts[0]?.detail ?? [])).toMatch(/a dead letter at its next delivery/);
 
     await applyQueueAction(shop.source, { kind: 'resume', queue: 'webhooks' });
     await shop.local.clock.advance(seconds(1));

@@ -89,9 +89,8 @@ async function readMessageGroup(
     return { name, key, isBlocked: false, causes: [{ kind: 'line', title, detail, offers: [] }] };
   }
   const { isBlocking, since } = message;
-  const outlook = isBlocking
-    ? 'until it succeeds or you skip it'
-    : 'until it succeeds or has no attempts left';
+  const end = isBlocking ? 'you skip it' : 'has no attempts left';
+  const outlook = message.isSkipped ? 'until then' : `until it succeeds or ${end}`;
   const cause: Cause = {
     kind: isBlocking ? 'failed' : 'retry',
     title: say`Its first message has been failing since ${time(since)}`,

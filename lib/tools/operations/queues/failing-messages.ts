@@ -110,16 +110,20 @@ export function findFirstOfGroup<Message extends FailingMessageView>(
 export const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): boolean =>
   elapsed(nextAttemptAt, now) > thresholds.waitTime;
 
-/** For example "has failed 6 times with RangeError. The next attempt is in 9 min." */
+/** For example "has failed 6 times with RangeError. The next attempt is in 9 min, unless you retry it." */
 export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
   const { attempts, error, nextAttemptAt, isSkipped } = message;
   const distance = formatDistance(nextAttemptAt, now);
-  const when = elapsed(now, nextAttemptAt) >= seconds(1) ? distance : 'about now';
-  const next = isSkipped ? 'It was skipped, and becomes a dead letter' : 'The next attempt is';
+  // A retry or a skip brings the delivery forward in SQS, but the row keeps its time until a worker has the message.
+  const when =
+    elapsed(now, nextAttemptAt) >= seconds(1) ? `${distance}, unless you retry it` : 'about now';
+  const next = isSkipped
+    ? 'It was skipped, and becomes a dead letter at its next delivery'
+    : `The next attempt is ${when}`;
   const times = attempts === 1 ? 'once' : `${attempts} times`;
   const outlook = isOverdue(message, now)
     ? `The next attempt was due ${distance}, so its queue is paused or behind, or the message is gone`
-    : `${next} ${when}`;
+    : next;
   return say`has failed ${times} with ${code(error)}. ${outlook}.`;
 }
 
