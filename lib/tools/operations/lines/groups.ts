@@ -83,7 +83,7 @@ async function readMessageGroup(
   if (message === undefined) {
     const title =
       failing.kind === 'read'
-        ? say`No failure is recorded for the messages of this group`
+        ? say`No message of this group is being retried`
         : say`The queue has too many failing messages to find those of this group`;
     const detail = say`SQS can't list the messages of a group, so some may still wait in the queue ${link(name, { kind: 'queue', name })}.`;
     return { name, key, isBlocked: false, causes: [{ kind: 'line', title, detail, offers: [] }] };

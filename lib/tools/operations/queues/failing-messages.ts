@@ -110,13 +110,15 @@ export function findFirstOfGroup<Message extends FailingMessageView>(
 export const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): boolean =>
   elapsed(nextAttemptAt, now) > thresholds.waitTime;
 
-/** For example "has failed 6 times with RangeError. The next attempt is in 9 min, unless you retry it." */
+/** For example "has failed 6 times with RangeError. The next attempt is in 9 min, or sooner after a retry." */
 export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
   const { attempts, error, nextAttemptAt, isSkipped } = message;
   const distance = formatDistance(nextAttemptAt, now);
   // A retry or a skip brings the delivery forward in SQS, but the row keeps its time until a worker has the message.
   const when =
-    elapsed(now, nextAttemptAt) >= seconds(1) ? `${distance}, unless you retry it` : 'about now';
+    elapsed(now, nextAttemptAt) >= seconds(1)
+      ? `${distance}, or sooner after a retry`
+      : 'about now';
   const next = isSkipped
     ? 'It was skipped, and becomes a dead letter at its next delivery'
     : `The next attempt is ${when}`;
