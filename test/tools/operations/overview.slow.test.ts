@@ -221,7 +221,7 @@ describe('the overview', () => {
       'The alarm shop/Lanekeeper/transfer/Blocked is firing',
     ]);
     expect(toWords(alerts[2]?.detail)).toMatch(
-      /If not, this still holds: A group waits. See the docs$/,
+      /If its cause is over, it clears within 20 minutes. If not, this still holds: A group waits. See the docs$/,
     );
   });
 
