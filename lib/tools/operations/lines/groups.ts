@@ -81,9 +81,10 @@ async function readMessageGroup(
   if (failing.kind === 'failed') throw new Error(failing.reason);
   const message = findFirstOfGroup(failing.value, key);
   if (message === undefined) {
+    // A `fifoHandler` records no failures, so one of its messages may be failing all the same.
     const title =
       failing.kind === 'read'
-        ? say`No message of this group is being retried`
+        ? say`No failure is recorded for the waiting messages of this group`
         : say`The queue has too many failing messages to find those of this group`;
     const detail = say`SQS can't list the messages of a group, so some may still wait in the queue ${link(name, { kind: 'queue', name })}.`;
     return { name, key, isBlocked: false, causes: [{ kind: 'line', title, detail, offers: [] }] };
