@@ -112,21 +112,19 @@ export const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): 
 
 /** For example "has failed 6 times with RangeError. The next attempt is in 9 min, or sooner after a retry." */
 export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
-  const { attempts, error, nextAttemptAt, isSkipped } = message;
-  const distance = formatDistance(nextAttemptAt, now);
-  // A retry or a skip brings the delivery forward in SQS, but the row keeps its time until a worker has the message.
-  const when =
-    elapsed(now, nextAttemptAt) >= seconds(1)
-      ? `${distance}, or sooner after a retry`
-      : 'about now';
-  const next = isSkipped
-    ? 'It was skipped, and becomes a dead letter at its next delivery'
-    : `The next attempt is ${when}`;
-  const times = attempts === 1 ? 'once' : `${attempts} times`;
-  const outlook = isOverdue(message, now)
-    ? `The next attempt was due ${distance}, so its queue is paused or behind, or the message is gone`
-    : next;
-  return say`has failed ${times} with ${code(error)}. ${outlook}.`;
+  const times = message.attempts === 1 ? 'once' : `${message.attempts} times`;
+  return say`has failed ${times} with ${code(message.error)}. ${describeNextAttempt(message, now)}.`;
+}
+
+function describeNextAttempt(message: FailingMessageView, now: Instant): string {
+  const distance = formatDistance(message.nextAttemptAt, now);
+  if (isOverdue(message, now))
+    return `The next attempt was due ${distance}, so its queue is paused or behind, or the message is gone`;
+  if (message.isSkipped) return 'It was skipped, and becomes a dead letter at its next delivery';
+  if (elapsed(now, message.nextAttemptAt) < seconds(1)) return 'The next attempt is about now';
+  // An operator retries a message that is due in 13 minutes, and SQS makes it visible at once. Its row still says
+  // 13 minutes until a worker has the message, so we can't promise that time.
+  return `The next attempt is ${distance}, or sooner after a retry`;
 }
 
 export async function previewMessageAction(
