@@ -23,8 +23,8 @@ async function putAlarm(construct: string, changes: Partial<PutMetricAlarmInput>
     AlarmActions: [topic],
     OKActions: [topic],
     Namespace: 'lanekeeper',
-    // LocalStack evaluates a new alarm in the background, which could overwrite the state that a test has just set.
-    // An alarm keeps its state if its metric has no data, and it ignores missing data.
+    // A test creates an alarm and sets it to ALARM. LocalStack then evaluates it in the background, finds no data,
+    // and would reset it to INSUFFICIENT_DATA. With these two settings, an evaluation leaves the state alone.
     MetricName: 'never-written',
     TreatMissingData: 'ignore',
     Statistic: 'Sum',

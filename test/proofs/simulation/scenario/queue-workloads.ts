@@ -26,8 +26,9 @@ export function generateCrashingMessage(pick: Picker): Workload {
 }
 
 /**
- * The write that counts a failure arrives a second time. After 11 seconds, it finds that the message has failed again.
- * After minutes, it usually finds that the message has succeeded, and that its count is gone.
+ * A message fails, and is retried within 10 seconds. The write that has counted its failure then arrives a second time.
+ * In half of the runs, that is after 11 seconds, when the message has failed again. In the others it is after minutes,
+ * when the message has usually succeeded, and its count is gone.
  */
 export function generateRepeatedFailure(pick: Picker): Workload {
   const send = { ...pick.sendAction(minutes(5)), body: { ...healthy, failures: 3 } };
