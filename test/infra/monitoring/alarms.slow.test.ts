@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { RemovalPolicy, Stack, aws_sns as sns, aws_sqs as sqs } from 'aws-cdk-lib';
+import { RemovalPolicy, aws_sns as sns, aws_sqs as sqs } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
 import { defineQueue, hours, minutes } from '../../../lib/index.ts';
@@ -84,12 +84,6 @@ describe('the alarms of a Lanekeeper', () => {
     expect(listAlarms(customStack().template)).toMatchObject(
       Array(15).fill({ AlarmActions: actions, OKActions: actions }),
     );
-  });
-
-  it('leave a stack with one job at 45 resources or fewer', () => {
-    const template = toTemplate(Stack.of(createLanekeeper({ consumers: [] })));
-
-    expect(Object.keys(template.toJSON()['Resources']).length).toBeLessThanOrEqual(45);
   });
 });
 

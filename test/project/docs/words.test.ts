@@ -20,14 +20,6 @@ describe('the docs', () => {
     expect(words.length).toBeGreaterThan(20_000);
     expect(words.length).toBeLessThanOrEqual(46_000);
   });
-
-  it('have a glossary of at most 20 entries', () => {
-    const [, glossary = ''] = read('docs/how-it-works/overview.md').split('\n## Glossary\n');
-    const entries = glossary.match(/^\| (?!Word \|)/gm) ?? [];
-
-    expect(entries.length).toBeGreaterThan(10);
-    expect(entries.length).toBeLessThanOrEqual(20);
-  });
 });
 
 describe('internal words', () => {

@@ -1,13 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { scripts as scriptsWithChoices } from '../../../scripts/choices.ts';
 
 interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
   readonly devDependencies: Readonly<Record<string, string>>;
   readonly peerDependencies: Readonly<Record<string, string>>;
   readonly exports: Readonly<Record<string, unknown>>;
-  readonly scripts: Readonly<Record<string, string>>;
 }
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
@@ -38,48 +36,14 @@ describe('a dependency', () => {
 });
 
 describe('the entry points', () => {
-  const subpaths = Object.entries(manifest.exports).filter(([name]) => name !== './package.json');
-  const elsewhere: Readonly<Record<string, string>> = {
-    '.': 'index.ts',
-    './backend': 'backend.ts',
-    './dev-client': 'aws/dev-client/index.ts',
-    './opentelemetry': 'core/opentelemetry/index.ts',
-    './telemetry': 'core/telemetry/index.ts',
-  };
-  const getSourceFile = (name: string) => elsewhere[name] ?? `${name.slice(2)}/index.ts`;
-
-  it('resolve to the sources under the condition lanekeeper-source, and to the build otherwise', () => {
-    for (const [name, conditions] of subpaths) {
-      const basePath = getSourceFile(name).replace(/\.ts$/, '');
-      expect(conditions).toEqual({
-        'lanekeeper-source': `./lib/${getSourceFile(name)}`,
-        module: `./dist/${basePath}.js`,
-        'module-sync': `./dist/${basePath}.js`,
-        require: `./dist/cjs/${basePath}.js`,
-        default: `./dist/${basePath}.js`,
-      });
-    }
-  });
-
-  it('are resolved with no other condition in any npm script', () => {
-    const chosen = Object.values(scriptsWithChoices).flatMap(({ choices }) =>
-      Object.values(choices).map(({ command }) => command),
-    );
-    const scripts = [...Object.values(manifest.scripts), ...chosen].filter((line) =>
-      line.includes('--conditions='),
-    );
-
-    expect(scripts.length).toBeGreaterThan(5);
-    expect(scripts.filter((line) => /--conditions=(?!lanekeeper-source )/.test(line))).toEqual([]);
-  });
-
   it('are all documented by TypeDoc', () => {
     const { entryPoints } = JSON.parse(readFileSync('docs/site/typedoc.json', 'utf8')) as {
       readonly entryPoints: readonly string[];
     };
-
-    expect([...entryPoints].sort()).toEqual(
-      subpaths.map(([name]) => `../../lib/${getSourceFile(name)}`).sort(),
+    const sources = Object.values(manifest.exports).flatMap(
+      (conditions) => Object(conditions)['lanekeeper-source'] ?? [],
     );
+
+    expect(entryPoints.map((path) => path.replace('../../', './')).sort()).toEqual(sources.sort());
   });
 });

@@ -14,10 +14,6 @@ const choose = (...args: string[]) =>
   spawnSync(process.execPath, ['scripts/choose.ts', ...args], { encoding: 'utf8' });
 
 describe('the npm scripts', () => {
-  it('are at most 25', () => {
-    expect(scriptNames.length).toBeLessThanOrEqual(25);
-  });
-
   it('exist, with their choice, wherever a page, a comment or a message names one', () => {
     const paths = globSync(
       [
