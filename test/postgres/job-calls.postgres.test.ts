@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { assembleParts } from '../../lib/local/assemble.ts';
 import { startEnvironment } from '../../lib/local/start-local.ts';
-import { enforceRoles, planRoles } from '../project/judges/planned-roles.ts';
+import { enforceRoles, planRoles } from '../project/aws-rules/planned-roles.ts';
 import { createShop, textsOf, usePglite } from './support/shop.ts';
 
 const { db, adapter } = usePglite();

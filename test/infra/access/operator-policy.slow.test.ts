@@ -1,6 +1,6 @@
 import { Stack } from 'aws-cdk-lib';
 import { expect, it } from 'vitest';
-import { readOperatorPolicies } from '../../project/judges/operator.ts';
+import { readOperatorPolicies } from '../../project/aws-rules/operator.ts';
 import { arn, env } from '../company-stacks.ts';
 import { createApp, createLanekeeper, toTemplate } from '../stacks.ts';
 

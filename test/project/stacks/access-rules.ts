@@ -5,7 +5,7 @@ import { busConsumerName } from '../../../lib/core/resources/resources.ts';
 import { historyKey } from '../../../lib/jobs/row/history.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { arn } from '../../infra/company-stacks.ts';
-import type { AccessRequest } from '../judges/iam.ts';
+import type { AccessRequest } from '../aws-rules/iam.ts';
 import type { Account } from './account.ts';
 import { toQueueArn } from './sdk-calls.ts';
 

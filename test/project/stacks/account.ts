@@ -35,7 +35,7 @@ import {
   removeDuplicates,
   type Statement,
   toRoleArn,
-} from '../judges/iam.ts';
+} from '../aws-rules/iam.ts';
 import { type SdkCall, toAccessRequests } from './sdk-calls.ts';
 
 interface DeployedFunction {

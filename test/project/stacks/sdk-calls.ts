@@ -1,6 +1,6 @@
 import { arn } from '../../infra/company-stacks.ts';
-import type { AccessRequest } from '../judges/iam.ts';
-import { addJointRequests } from '../judges/port-requests.ts';
+import type { AccessRequest } from '../aws-rules/iam.ts';
+import { addJointRequests } from '../aws-rules/port-requests.ts';
 
 /** A line that record-calls.ts wrote. */
 export interface SdkCall {

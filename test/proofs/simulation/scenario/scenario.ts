@@ -9,7 +9,7 @@ import type {
   SimulatedEnvironment,
 } from '../../../../lib/local/simulation/plan.ts';
 import { allFaults } from '../../../../lib/local/simulation/simulate.ts';
-import { enforceRoles, planRoles } from '../../../project/judges/planned-roles.ts';
+import { enforceRoles, planRoles } from '../../../project/aws-rules/planned-roles.ts';
 import { defineQueues } from '../../../support/queues.ts';
 import { createRunChecker } from '../checkers/run-checker.ts';
 import type { Action, SendAction } from './actions.ts';

@@ -1,7 +1,7 @@
 // Checks each call in memory against the role that lib/plan gives its function.
 //
-// iam-simulate is too slow for that, so this file evaluates the few kinds of statements that a plan has. judges.test.ts
-// lets iam-simulate judge a sample of the same calls.
+// iam-simulate is too slow for that, so this file evaluates the few kinds of statements that a plan has.
+// roles-and-runtime.emulator.test.ts lets iam-simulate judge a sample of the same calls.
 
 import { queueNameFromArn } from '../../../lib/batch/sqs-messages.ts';
 import { targets } from '../../../lib/core/resources/resources.ts';

@@ -131,7 +131,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       }
       return removeDuplicates(requests);
     }
-    const config = '--config test/project/judges/shop/lanekeeper.config.ts';
+    const config = '--config test/project/aws-rules/shop/lanekeeper.config.ts';
     const { toLook, toAct, toCheck } = readOperatorPolicies({ stack: 'Shop' });
     const principal = toRoleArn('Operator');
     const looks = await record(

@@ -42,7 +42,7 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
   const stack = new Stack(account.createApp(), 'Shop', { env });
   const [key, bus] = [new kms.Key(stack, 'Key'), new events.EventBus(stack, 'Bus')];
   const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
-    config: 'test/project/judges/shop/lanekeeper.config.ts',
+    config: 'test/project/aws-rules/shop/lanekeeper.config.ts',
     functionDefaults: { bundling: fromSources },
     encryptionKey: key,
     eventBus: bus,
@@ -58,7 +58,7 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
     new nodejs.NodejsFunction(stack, id, {
       role: createRole(stack, `${id}Role`),
       runtime: lambda.Runtime.NODEJS_24_X,
-      entry: 'test/project/judges/shop/api.ts',
+      entry: 'test/project/aws-rules/shop/api.ts',
       timeout: Duration.minutes(4),
     });
   const [api, caller] = [createCaller('Api'), createCaller('Caller')];

@@ -1,4 +1,4 @@
-// The judges have their own package.json and run in their own processes, because iam-simulate is under the AGPL.
+// These tools have their own package.json and run in their own processes, because iam-simulate is under the AGPL.
 // No file outside the folder `tools` may import them.
 
 import { execFile } from 'node:child_process';
@@ -21,7 +21,10 @@ export async function runTool<Output>(script: string, input: unknown): Promise<O
 
 /** Installs a copy of the folder `tools`, unless one exists for its current files. Returns the copy's path. */
 export async function installTools(): Promise<string> {
-  const folder = join(import.meta.dirname, `../../../node_modules/.cache/judges-${hashSources()}`);
+  const folder = join(
+    import.meta.dirname,
+    `../../../node_modules/.cache/aws-rules-${hashSources()}`,
+  );
   if (existsSync(folder)) return folder;
   const temporaryFolder = `${folder}.${randomUUID()}`;
   try {
