@@ -1,5 +1,4 @@
-import type { JobView } from 'lanekeeper';
-import type { Store } from 'lanekeeper/backend';
+import type { Backend, JobView } from 'lanekeeper';
 
 export type ExportView = JobView<{ readonly rows: number }>;
 
@@ -21,7 +20,7 @@ export interface CatalogueCheck {
 
 /** Compares the catalogue, which was built from events, with the jobs themselves. */
 export async function checkCatalogue(
-  store: Pick<Store, 'scan'>,
+  store: Pick<Backend['store'], 'scan'>,
   jobs: readonly ExportView[],
 ): Promise<CatalogueCheck> {
   const rows: Row[] = [];

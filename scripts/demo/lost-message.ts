@@ -1,8 +1,7 @@
 import type { Backend, Consumer, SqsHandler } from 'lanekeeper';
-import type { Sender } from 'lanekeeper/backend';
 
 type SqsRecord = Parameters<SqsHandler>[0]['Records'][number];
-type GroupId = NonNullable<Parameters<Sender['send']>[1][number]['groupId']>;
+type GroupId = NonNullable<Parameters<Backend['sender']['send']>[1][number]['groupId']>;
 type EventFilter = (event: { readonly type: string; readonly key: string }) => boolean;
 
 /** Loses the first matching message on its way to a consumer, and delivers it later. */

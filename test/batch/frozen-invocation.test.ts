@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Clock, Store } from '../../lib/backend.ts';
+import type { Clock } from '../../lib/core/ports/clock.ts';
+import type { Store } from '../../lib/core/ports/store.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Backend,

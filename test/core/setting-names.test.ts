@@ -2,7 +2,6 @@ import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { replayEvents } from '../../lib/backend.ts';
 import { tracingObserver } from '../../lib/core/opentelemetry/index.ts';
 import { logObserver } from '../../lib/core/telemetry/index.ts';
 import {
@@ -14,6 +13,7 @@ import {
   snapshotProjection,
   streamHandler,
 } from '../../lib/index.ts';
+import { replayEvents } from '../../lib/jobs/outbox/replay.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import { createQueueHandler } from '../support/queues.ts';

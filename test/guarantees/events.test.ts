@@ -10,9 +10,9 @@ import {
   snapshotProjection,
 } from 'lanekeeper';
 import { createHandler } from 'lanekeeper/aws';
-import { replayEvents } from 'lanekeeper/backend';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
+import { replayEvents } from '../../lib/jobs/outbox/replay.ts';
 import { definePlainTable, own } from '../support/tables.ts';
 import { request, task } from '../support/tasks.ts';
 

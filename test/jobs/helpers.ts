@@ -1,5 +1,5 @@
 import type { SQSBatchResponse } from 'aws-lambda';
-import type { Bucket } from '../../lib/backend.ts';
+import type { Bucket } from '../../lib/core/ports/bucket.ts';
 import { addDuration, elapsed, type Instant } from '../../lib/core/time.ts';
 import type { Duration, Job } from '../../lib/index.ts';
 import { createHandlerOn } from '../../lib/queues/create-handler.ts';

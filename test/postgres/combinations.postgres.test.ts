@@ -7,10 +7,10 @@ import {
   type SqsHandler,
   seconds,
 } from 'lanekeeper';
-import { replayEvents } from 'lanekeeper/backend';
 import { startLocal } from 'lanekeeper/local';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
+import { replayEvents } from '../../lib/jobs/outbox/replay.ts';
 import { createShop, Note, textsOf, usePglite, writeEffect } from './support/shop.ts';
 
 const { adapter } = usePglite();

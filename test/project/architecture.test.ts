@@ -16,9 +16,8 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   local: ['core', 'batch', 'jobs', 'queues', 'postgres', 'worker', 'plan'],
   infra: ['core', 'jobs', 'postgres', 'aws', 'plan'],
   tools: ['core', 'batch', 'jobs', 'queues', 'postgres', 'aws', 'worker', 'plan', 'local'],
-  // The entry points `lanekeeper` and `lanekeeper/backend` only export.
+  // The entry point `lanekeeper` only exports.
   'index.ts': ['core', 'batch', 'jobs', 'queues', 'plan/config/config.ts'],
-  'backend.ts': ['core', 'jobs', 'queues'],
 };
 
 /** The files that folders outside `lib/` may import by path. For everything else they use the package, as users do. */

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Bucket } from '../../../lib/backend.ts';
 import type { JobAnswer } from '../../../lib/batch/answers.ts';
+import type { Bucket } from '../../../lib/core/ports/bucket.ts';
 import { type Attempt, createJobs, defineJob, seconds } from '../../../lib/index.ts';
 import { encodeChunks } from '../../../lib/jobs/attempt/result-objects.ts';
 import { MemoryBucket } from '../../../lib/local/memory-bucket.ts';

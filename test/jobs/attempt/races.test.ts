@@ -1,7 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../../lib/backend.ts';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { Store, Write } from '../../../lib/core/ports/store.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';

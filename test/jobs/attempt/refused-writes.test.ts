@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../../lib/backend.ts';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { Store, Write } from '../../../lib/core/ports/store.ts';
 import { createJobs, minutes, type TelemetryEvent } from '../../../lib/index.ts';
 import { buildRefusalWrite } from '../../../lib/jobs/row/history.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../../lib/backend.ts';
+import type { Store } from '../../../lib/core/ports/store.ts';
 import { createJobs, defineJob, minutes, permanent, seconds } from '../../../lib/index.ts';
 import { wrapRun } from '../../../lib/jobs/define/define-job.ts';
 import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../../lib/backend.ts';
 import { createJobs, defineJob } from '../../../lib/index.ts';
+import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { isJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { createTestBackend } from '../../support/backend.ts';
 

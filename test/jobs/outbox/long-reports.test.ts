@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../../lib/backend.ts';
+import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { createCopyJobRow, storeJobs } from '../../support/copy-job.ts';
 import { advanceUntilSettled } from '../../support/count-job.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../../lib/backend.ts';
 import type { Row } from '../../../lib/core/ports/store.ts';
 import { hours, minutes } from '../../../lib/index.ts';
+import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { advanceTime, runRelay, runTimer, sentJobKeys } from '../../support/relay.ts';
 import { createEndedJobs, editJob, listTelemetry } from './ended-jobs.ts';
 

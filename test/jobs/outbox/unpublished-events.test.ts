@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../../lib/backend.ts';
 import { createJobs, days, minutes, permanent } from '../../../lib/index.ts';
+import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
 import { countJob, findCommand } from '../../support/count-job.ts';

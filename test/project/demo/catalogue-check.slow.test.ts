@@ -1,6 +1,5 @@
-import type { Store } from 'lanekeeper/backend';
 import { describe, expect, it } from 'vitest';
-import type { Row } from '../../../lib/core/ports/store.ts';
+import type { Row, Store } from '../../../lib/core/ports/store.ts';
 import { checkCatalogue, type ExportView } from '../../../scripts/demo/catalogue-check.ts';
 
 const identity = { key: 'a', groupId: 'g', generation: 1, version: 3 };

@@ -5,7 +5,6 @@ import { transformSync } from 'esbuild';
 import * as vitest from 'vitest';
 import * as zod from 'zod';
 import { exponentialBackoff } from '../../../lib/aws/sqs/exponential-backoff.ts';
-import * as backend from '../../../lib/backend.ts';
 import * as lanekeeper from '../../../lib/index.ts';
 import * as local from '../../../lib/local/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
@@ -38,7 +37,6 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
       exponentialBackoff,
       onAws: () => options.backend,
     },
-    'lanekeeper/backend': backend,
     'lanekeeper/local': local,
     'node:crypto': crypto,
     vitest,

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
-import { replayEvents } from '../../../lib/backend.ts';
 import type { Consumer, Job, Queue } from '../../../lib/index.ts';
+import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { getFile } from '../../support/job-file.ts';
 import { connectionRefused, fakeServer, loadExample, repeat } from './examples.ts';

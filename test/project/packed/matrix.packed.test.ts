@@ -179,7 +179,6 @@ function createFiles({
     'test/download.test.ts': `
       ${usesJest ? '' : "import { expect, it } from 'vitest';"}
       import 'lanekeeper/aws';
-      import 'lanekeeper/backend';
       import 'lanekeeper/opentelemetry';
       import 'lanekeeper/worker';
       import 'lanekeeper/telemetry';

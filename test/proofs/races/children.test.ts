@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../../lib/backend.ts';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { Store, Write } from '../../../lib/core/ports/store.ts';
 import { days } from '../../../lib/index.ts';
 import { batchKey, outcomeField } from '../../../lib/jobs/children/batches.ts';
 import { parent, plain, race } from './jobs.ts';

@@ -1,7 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { Store } from '../../../lib/backend.ts';
-import type { Condition, Write } from '../../../lib/core/ports/store.ts';
+import type { Condition, Store, Write } from '../../../lib/core/ports/store.ts';
 import type { PrimaryKey, TableReference } from '../../../lib/core/ports/table.ts';
 import {
   defineConsumer,
