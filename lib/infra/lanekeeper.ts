@@ -29,6 +29,7 @@ import { combineGrants, grantTaskProtection } from './access/grants.ts';
 import { grantFormerKeys } from './access/keys.ts';
 import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './checks/check-props.ts';
 import { checkExistingResources, registerResources } from './checks/existing-resources.ts';
+import { warnOfUnreachableLimits } from './checks/limit-concurrency.ts';
 import { Deployment } from './deployment.ts';
 import { adaptToEmulator, adaptTopic, requireSnsClient } from './emulator.ts';
 import {
@@ -88,6 +89,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     checkExistingResources(this, props, plan);
 
     this.deployment = new Deployment(this, plan, props, project.file);
+    warnOfUnreachableLimits(this.deployment);
     const { bucket, cleanup } = this.deployment;
     this.bucket = bucket;
     registerResources(this, this.deployment);

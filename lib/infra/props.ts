@@ -165,8 +165,8 @@ export interface QueueOptions extends ExistingQueueProps {
   readonly reservedConcurrency?: number;
   /**
    * The maximum number of messages per invocation, from 1 to 10. A standard queue allows up to 10,000. Above 10, Lambda
-   * waits up to a second to fill a batch.
-   * @default 10
+   * waits up to a second to fill a batch. The messages of a batch share the function's CPU, memory and timeout.
+   * @default 1 for a job, and for a `QueueFunction` on a FIFO queue. Otherwise 10
    */
   readonly batchSize?: number;
   /** How long before the timeout the handler stops. Must exceed middy's `timeoutEarlyInMillis`. @default 2 seconds */

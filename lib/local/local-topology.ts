@@ -1,7 +1,11 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { fatal } from '../core/failures/failure.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
-import { fifoHandlerReceiveCount, sqsMaximum } from '../core/resources/queue-limits.ts';
+import {
+  chooseFifoHandlerBatchSize,
+  fifoHandlerReceiveCount,
+  sqsMaximum,
+} from '../core/resources/queue-limits.ts';
 import { describeDefinitions } from '../plan/config/describe-config.ts';
 import { createTopology, type PlannedQueue, type Topology } from '../plan/topology.ts';
 import type { Queue } from '../queues/definition.ts';
@@ -29,7 +33,7 @@ export function createLocalTopology(settings: Settings): Topology {
   checkUniqueNames(topology.queues.map(({ localName }) => toFunctionName(localName)));
   return {
     ...topology,
-    queues: topology.queues.map((queue) => setMaxReceiveCount(queue, settings)),
+    queues: topology.queues.map((queue) => setQueueLimits(queue, settings)),
   };
 }
 
@@ -65,13 +69,15 @@ function checkUniqueNames(names: readonly string[]): void {
     throw fatal('queue-name-twice', `two queues are named "${duplicate}": rename one of them`);
 }
 
-/** By default, the queue of one of the `handlers` allows as many receives as that of a `QueueFunction`. */
-function setMaxReceiveCount(queue: PlannedQueue, settings: Settings): PlannedQueue {
+/** One of the `handlers` has the defaults of a `QueueFunction`. */
+function setQueueLimits(queue: PlannedQueue, settings: Settings): PlannedQueue {
   if (queue.kind !== 'queue') return queue;
-  const isPlain = Object.hasOwn(settings.handlers ?? {}, queue.localName);
-  const usual = isPlain ? fifoHandlerReceiveCount : queue.limits.maxReceiveCount;
-  return {
-    ...queue,
-    limits: { ...queue.limits, maxReceiveCount: settings.maxReceiveCount ?? usual },
-  };
+  const defaults = Object.hasOwn(settings.handlers ?? {}, queue.localName)
+    ? {
+        maxReceiveCount: fifoHandlerReceiveCount,
+        batchSize: chooseFifoHandlerBatchSize(queue.fifo),
+      }
+    : queue.limits;
+  const { maxReceiveCount = defaults.maxReceiveCount } = settings;
+  return { ...queue, limits: { ...queue.limits, ...defaults, maxReceiveCount } };
 }

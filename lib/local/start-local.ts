@@ -47,11 +47,17 @@ export interface LocalSettings<Queues extends string, ClockKind> extends Config 
    * always do. @default 'lambda'
    */
   readonly runOn?: 'lambda' | 'container';
-  /** Concurrent invocations per function, or containers per queue. @default 2, the fewest that can race */
+  /**
+   * Concurrent invocations per function, or containers per queue.
+   * @default 2, the fewest that can race. 20 for a function whose `batchSize` is 1 by default
+   */
   readonly workers?: number;
   /** Milliseconds by which each worker's clock is ahead, or behind if negative. @default no skew */
   readonly clockSkews?: readonly number[];
-  /** Messages per invocation, from 1 to 10, or groups per container. A crash affects all of them. @default 10 */
+  /**
+   * Messages per invocation, from 1 to 10, or groups per container. A crash affects all of them.
+   * @default as when deployed: 1 for the functions of jobs and of `handlers` with a FIFO queue, and otherwise 10
+   */
   readonly batchSize?: number;
   /** Runs with the same seed are identical. @default 1 */
   readonly seed?: number;

@@ -14,7 +14,11 @@ second`;
 export async function runShipments(seed: number, print: (text: string) => void) {
   // The demo tells of the failure in its own words.
   log.setLogLevel('SILENT');
-  await using local = await startLocal({ handlers: { 'shipments.fifo': handler }, seed });
+  await using local = await startLocal({
+    handlers: { 'shipments.fifo': handler },
+    batchSize: 10,
+    seed,
+  });
   const queue = local.queue('shipments.fifo');
   const start = local.clock.now();
 

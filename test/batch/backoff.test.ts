@@ -28,7 +28,7 @@ interface Situation {
   wrap?(handler: SqsHandler): SqsHandler;
 }
 
-/** Sends a1, a2 and a3 in one group and b1 in another, to a queue that allows 10 receives. */
+/** Sends a1, a2 and a3 in one group and b1 in another, as one batch, to a queue that allows 10 receives. */
 async function run(situation: Situation) {
   const runs: Record<string, number[]> = {};
   const done: string[] = [];
@@ -65,7 +65,7 @@ function start(
         }
       : { handle }),
   });
-  return startLocal({ handlers: { 'orders.fifo': wrap(handler) }, runOn });
+  return startLocal({ handlers: { 'orders.fifo': wrap(handler) }, runOn, batchSize: 10 });
 }
 
 const failA1 = (error: Error) => (name: string) => {

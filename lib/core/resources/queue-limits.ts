@@ -30,6 +30,12 @@ export const sqsMaximum = { receiveCount: 1_000, retention: days(14) } as const;
 /** The `maxReceiveCount` of a queue that lanekeeper creates for a `fifoHandler`. */
 export const fifoHandlerReceiveCount = 10;
 
+/**
+ * Returns the default batch size of a `fifoHandler`. In a batch from a FIFO queue, the messages behind a failed one lose
+ * a receive without having run, so SQS would dead-letter them together with it.
+ */
+export const chooseFifoHandlerBatchSize = (isFifo: boolean): number => (isFifo ? 1 : 10);
+
 /** A requirement on two settings. The same rules are checked by CDK synthesis and when a handler starts. */
 export interface Rule {
   readonly holds: boolean;

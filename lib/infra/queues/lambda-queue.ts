@@ -23,6 +23,8 @@ export interface LambdaQueueProps extends FunctionProps, HandlerQueueProps, Queu
 export class LambdaQueue extends HandlerQueue {
   readonly function: lambda.Function;
   readonly mapping: lambda.EventSourceMapping;
+  /** How many invocations the mapping may start at once. */
+  readonly maxConcurrency: number;
 
   constructor(scope: Construct, id: string, props: LambdaQueueProps) {
     super(scope, id, props.limits ?? resolveQueueLimits(props), props);
@@ -30,6 +32,7 @@ export class LambdaQueue extends HandlerQueue {
     const functionScope = props.isNested ? new NestedFunctionScope(scope, this) : this;
     this.function = createFunction(functionScope, { ...props, environment }, this);
 
+    this.maxConcurrency = resolveMaxConcurrency(props);
     const window = chooseBatchingWindow(this.limits.batchSize);
     this.mapping = new lambda.EventSourceMapping(functionScope, 'Mapping', {
       target: this.function,
@@ -37,7 +40,7 @@ export class LambdaQueue extends HandlerQueue {
       batchSize: this.limits.batchSize,
       ...(window > 0 && { maxBatchingWindow: Duration.millis(window) }),
       reportBatchItemFailures: true,
-      maxConcurrency: resolveMaxConcurrency(props),
+      maxConcurrency: this.maxConcurrency,
     });
   }
 

@@ -57,12 +57,14 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
   constructor(settings: LambdaFunctionSettings<Event, Response>) {
     this.name = settings.name;
     this.#settings = settings;
-    for (let worker = 1; worker <= settings.workers; worker++) this.#startSandbox(worker);
+    // The first starts now, so that a wrong setting fails at once. The others start when they are needed.
+    this.#addWorker();
   }
 
   /** Runs the handler in a free sandbox. Rejects if there is none, or if the handler throws, crashes or times out. */
   async invoke(event: Event): Promise<Response> {
     const { activity } = this.#settings;
+    if (!this.#sandboxes.some(isFree)) this.#addWorker();
     const sandbox = this.#sandboxes.find(isFree);
     if (sandbox === undefined) throw new Error(`${this.name} is throttled: all workers are busy`);
     activity.count += 1;
@@ -79,7 +81,7 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
   }
 
   freeWorkers(): number {
-    return this.#sandboxes.filter(isFree).length;
+    return this.#settings.workers - this.#sandboxes.filter((each) => !isFree(each)).length;
   }
 
   /** Whether any handler, even a zombie, can make progress while the clock stands still. */
@@ -91,6 +93,11 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
   /** Kills all sandboxes, which also cancels their alarms. */
   close(): void {
     for (const { gate } of [...this.#sandboxes, ...this.#zombies]) gate.kill();
+  }
+
+  #addWorker(): void {
+    const worker = this.#sandboxes.length + 1;
+    if (worker <= this.#settings.workers) this.#startSandbox(worker);
   }
 
   #startSandbox(worker: number): void {

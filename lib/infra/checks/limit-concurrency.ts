@@ -1,0 +1,31 @@
+import { Annotations } from 'aws-cdk-lib';
+import { maxConcurrency } from '../../jobs/lines/settings.ts';
+import type { Deployment } from '../deployment.ts';
+import { LambdaQueue } from '../queues/lambda-queue.ts';
+import type { Worker } from '../queues/workers.ts';
+
+/** Warns of each limit that allows more jobs at once than the functions of its jobs can run. */
+export function warnOfUnreachableLimits({ scope, plan, workers }: Deployment): void {
+  const limits = new Map(plan.catalog.flatMap(({ limit }) => (limit ? [[limit.name, limit]] : [])));
+  for (const { name, concurrency, interval } of limits.values()) {
+    // This is the default of a limit that sets only a rate, so nobody has asked for it.
+    if (interval !== undefined && concurrency === maxConcurrency) continue;
+    const jobs = plan.catalog.filter(({ limit }) => limit?.name === name);
+    const used = workers.filter(({ planned }) =>
+      jobs.some((job) => planned.jobs.includes(job.name)),
+    );
+    const capacity = used.reduce((sum, worker) => sum + countJobsAtOnce(worker), 0);
+    if (capacity >= concurrency) continue;
+    const settings = used.map(({ planned }) => `functions.${planned.name}`).join(' or ');
+    Annotations.of(scope).addWarningV2(
+      'lanekeeper:limitUnreachable',
+      `the limit "${name}" allows ${concurrency} jobs at once, but Lambda runs only ${capacity}. Raise maxConcurrency in ${settings}, or set batchSize there if the jobs mostly wait for I/O`,
+    );
+  }
+}
+
+/** The number of containers is not known. */
+function countJobsAtOnce({ construct }: Worker): number {
+  if (!(construct instanceof LambdaQueue)) return Number.POSITIVE_INFINITY;
+  return construct.maxConcurrency * construct.limits.batchSize;
+}
