@@ -132,7 +132,7 @@ function reportSplit(
   context: MessageContext,
 ): BatchResult | undefined {
   const { failure } = classifyError(error, classify);
-  const at = (clock ?? findClock(context.context)).now();
+  const at = (clock ?? findClock(context.lambdaContext)).now();
   ignoreObserverErrors(observe)({
     ...describeMessage(head),
     kind: 'batch-split',

@@ -96,7 +96,7 @@ export function bindCode<Item, Used>(
       ...{ [finishField]: finish },
       signal: parent.signal,
       remaining: parent.remaining,
-      context: parent.context,
+      lambdaContext: parent.lambdaContext,
       jobs: trackChanges(jobs, requests) as JobClient<Used>,
       tables: tables as Tables<Used>,
       done: (settings) => answers.track('done({ writes })', done(copyArgument(settings))),

@@ -23,8 +23,8 @@ describe.each([
       const runs: string[] = [];
       const ship = fifoHandler({
         schema: z.string(),
-        async handle({ body, attempt }, { context }) {
-          runs.push(`${body} for ${Reflect.get(context, 'tenant')}`);
+        async handle({ body, attempt }, { lambdaContext }) {
+          runs.push(`${body} for ${Reflect.get(lambdaContext, 'tenant')}`);
           if (body === 'a2' && attempt === 1) throw new Error('not yet');
         },
       });

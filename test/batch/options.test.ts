@@ -118,8 +118,8 @@ describe('a handler in middy', () => {
     const inner = fifoHandler({
       parse: String,
       observe: () => {},
-      async handle({ id }, { context, remaining, signal }) {
-        seen.push(Reflect.get(context, 'tenant'), remaining() > 0, signal.aborted);
+      async handle({ id }, { lambdaContext, remaining, signal }) {
+        seen.push(Reflect.get(lambdaContext, 'tenant'), remaining() > 0, signal.aborted);
         if (id === 'A1') throw permanent('no', 'no');
       },
     });

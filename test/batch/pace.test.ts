@@ -21,8 +21,8 @@ async function startReports(settings: { concurrency?: number } = {}) {
       {
         ...settings,
         schema: z.number(),
-        async handle({ body, groupId }, { context }) {
-          starts.push({ group: groupId, invocation: context.awsRequestId });
+        async handle({ body, groupId }, { lambdaContext }) {
+          starts.push({ group: groupId, invocation: lambdaContext.awsRequestId });
           await backend.clock.sleep(seconds(body));
         },
       },

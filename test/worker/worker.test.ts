@@ -226,7 +226,7 @@ describe('a request to SQS that fails', () => {
       const { messageId } = test.queue.send({ body: 'A1', group: 'A', dedupId: 'A1' });
       test.start(
         test.createHandler((name, context) => {
-          if (hasLease) findWorkerLink(context.context)?.ignoreMessageLoss();
+          if (hasLease) findWorkerLink(context.lambdaContext)?.ignoreMessageLoss();
           test.queue.remove(messageId);
           return rejectOnAbort(name, context);
         }),

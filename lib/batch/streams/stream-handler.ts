@@ -167,7 +167,7 @@ function createSharedCall<Source extends keyof StreamTypes, Body>(
     handleBatch: async (messages, context) => settings.handleBatch?.(messages, context),
     split(error, first, size, context) {
       const { failure } = classifyError(error);
-      const at = findClock(context.context).now();
+      const at = findClock(context.lambdaContext).now();
       observe({
         ...describeMessage(describeStreamRecord(first)),
         kind: 'batch-split',

@@ -26,7 +26,7 @@ export interface HandlerContext {
   /** Returns the milliseconds until the deadline fires the signal. */
   remaining(): Duration;
   /** Lambda's own context, with everything that your middleware added to it. */
-  readonly context: Context;
+  readonly lambdaContext: Context;
 }
 
 /** The {@link HandlerContext} of one message, with the parts that only lanekeeper uses. */
@@ -74,7 +74,7 @@ export function createMessageContext(options: ContextOptions): ClosableContext {
   let isClosed = false;
   let resolveTimedOut = (): void => {};
   return {
-    context: lambdaContext,
+    lambdaContext,
     worker: findWorkerLink(lambdaContext),
     invocationScope,
     trace,

@@ -38,7 +38,7 @@ export function createRunArgument(
     signal: messageContext.signal,
     remaining: () => messageContext.remaining(),
     // The context that Lambda passed to the function.
-    context: messageContext.context,
+    lambdaContext: messageContext.lambdaContext,
     writeFile(name, data, options) {
       const upload = async () => {
         const contentType = checkContentType(options?.contentType);

@@ -130,7 +130,7 @@ describe('a stream handler in middy', () => {
       ...silent,
       source: 'kinesis',
       parse: String,
-      async handle(_, { context: lambdaContext, remaining, signal }) {
+      async handle(_, { lambdaContext, remaining, signal }) {
         seen.push(Reflect.get(lambdaContext, 'tenant'), remaining() > 0, signal.aborted);
       },
     });
