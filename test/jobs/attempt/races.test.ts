@@ -138,7 +138,7 @@ describe('a progress note whose response arrives after the attempt’s end', () 
     expect(failedIds).toEqual([]);
     expect(backend.job('count', 'A1')).toMatchObject({ status: 'cancelled' });
     expect(backend.kinds()).toContain('job-cancelled');
-    expect(backend.kinds()).not.toContain('job-queued');
+    expect(backend.kinds()).not.toContain('job-waiting');
   });
 });
 
