@@ -4,6 +4,7 @@
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Lambda } from '@aws-sdk/client-lambda';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Account } from '../stacks/account.ts';
 import { synthesizeFacts } from './cdk.ts';
@@ -80,6 +81,21 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
     expect(edits).toContain('add to RelayMapping: FilterCriteria');
     expect(edits).toContain('functions.tf): add to RelayMapping: MaximumRetryAttempts: 2');
     expect(edits).toContain('lanekeeper/queues.tf): add to EventsTopic: Deny *');
+  });
+
+  it('leaves a paused queue paused', async () => {
+    const lambda = new Lambda();
+    const { EventSourceMappings: [mapping] = [] } = await lambda.listEventSourceMappings({
+      FunctionName: functionNames.Payout,
+    });
+    await lambda.updateEventSourceMapping({ UUID: mapping?.UUID, Enabled: false });
+
+    await tofu('plan', '-out=plan');
+
+    const { resource_changes } = JSON.parse(await tofu('show', '-json', 'plan'));
+    expect(
+      resource_changes.map(({ change }: { change: { after: unknown } }) => change.after),
+    ).toContainEqual(expect.objectContaining({ uuid: mapping?.UUID, enabled: false }));
   });
 
   it('refuses settings for a function that the config does not have', async () => {

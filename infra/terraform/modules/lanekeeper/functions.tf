@@ -51,4 +51,9 @@ resource "aws_lambda_event_source_mapping" "this" {
       }
     }
   }
+
+  # `lanekeeper queues pause` disables a mapping. Without this, the next apply would resume the queue.
+  lifecycle {
+    ignore_changes = [enabled]
+  }
 }
