@@ -1,4 +1,12 @@
-import { CfnOutput, Duration, aws_ec2 as ec2, aws_rds as rds, Stack, triggers } from 'aws-cdk-lib';
+import {
+  CfnOutput,
+  Duration,
+  aws_ec2 as ec2,
+  RemovalPolicy,
+  aws_rds as rds,
+  Stack,
+  triggers,
+} from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { Lanekeeper } from 'lanekeeper/infra';
 import {
@@ -66,9 +74,13 @@ function createDatabase(scope: Construct, stage: Stage) {
     allocatedStorage: 20,
     storageEncrypted: true,
     multiAz: isProd,
-    removalPolicy: getRemovalPolicy(stage),
+    // A retained database would keep CloudFormation from deleting its subnets and its security group.
+    removalPolicy: isProd ? RemovalPolicy.SNAPSHOT : RemovalPolicy.DESTROY,
     vpc,
   });
+  // The password stays as long as the data, so that you can connect to a restored snapshot.
+  const password = database.node.findChild('Secret') as rds.DatabaseSecret;
+  password.applyRemovalPolicy(getRemovalPolicy(stage));
   const { secret } = database;
   if (secret === undefined) throw new Error('the database needs credentials in a secret');
   // A rotation during the deployment could change the password while the migration connects.
@@ -77,7 +89,9 @@ function createDatabase(scope: Construct, stage: Stage) {
     rotateImmediatelyOnUpdate: false,
   });
 
-  const proxy = database.addProxy('Proxy', { vpc, secrets: [secret] });
+  // The name of a proxy must be unique in its account and region.
+  const dbProxyName = Stack.of(scope).stackName.toLowerCase();
+  const proxy = database.addProxy('Proxy', { dbProxyName, vpc, secrets: [secret] });
   const clients = new ec2.SecurityGroup(scope, 'Clients', { vpc });
   proxy.connections.allowFrom(clients, ec2.Port.POSTGRES);
   database.connections.allowDefaultPortFrom(clients);

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { App } from 'aws-cdk-lib';
@@ -15,7 +15,8 @@ describe('the stack of the sample’s order service', () => {
   let template: Template;
 
   beforeAll(() => {
-    const app = new App({ outdir, context: { 'aws:cdk:enable-asset-metadata': true } });
+    const { context } = JSON.parse(readFileSync('cdk.json', 'utf8'));
+    const app = new App({ outdir, context: { ...context, 'aws:cdk:enable-asset-metadata': true } });
     template = toTemplate(new OrdersStack(app, 'Orders', { stage: 'prod', environment: {} }));
   });
   afterAll(() => rmSync(outdir, { recursive: true }));
@@ -60,6 +61,15 @@ describe('the stack of the sample’s order service', () => {
 
       expect(String(stdout), `${id}: ${stderr}`).toBe('function\n');
     }
+  });
+
+  it('names its proxy after the stack, so that two stages fit into one account', () => {
+    template.hasResourceProperties('AWS::RDS::DBProxy', { DBProxyName: 'orders' });
+  });
+
+  it('leaves a snapshot and its password when it is destroyed', () => {
+    template.hasResource('AWS::RDS::DBInstance', { DeletionPolicy: 'Snapshot' });
+    template.hasResource('AWS::SecretsManager::Secret', { DeletionPolicy: 'Retain' });
   });
 
   it('has no finding of cfn-lint', async () => {
