@@ -2,7 +2,6 @@ import {
   Duration,
   type aws_ec2 as ec2,
   aws_events as events,
-  aws_events_targets as eventTargets,
   aws_iam as iam,
   aws_lambda as lambda,
   aws_logs as logs,
@@ -95,8 +94,10 @@ function resolveRole(scope: Construct, role: iam.IRole | undefined, stack: Stack
   addRoleSizeCheck(role, stack);
   if (!iam.Role.isRole(role) || role.stack === stack) return role;
   // The policy must be in the function's stack. Beside the role, it would make the two stacks depend on each other.
-  const id = `Role${role.node.addr}`;
-  const defaultPolicyName = `Lanekeeper${Names.uniqueId(stack).slice(-64)}`;
+  const id = `Role${Names.uniqueResourceName(role, { maxLength: 32 })}`;
+  // Each stack that uses the role needs its own name for the policy, and stacks in two regions can have the same name.
+  const region = stack.region === role.stack.region ? '' : stack.region;
+  const defaultPolicyName = `Lanekeeper${Names.uniqueResourceName(stack, { maxLength: 40 })}${region}`;
   const imported = stack.node.tryFindChild(id) as iam.IRole | undefined;
   // CDK can't take the name from an ARN that has a path and is known only at deployment.
   return (
@@ -134,6 +135,9 @@ export function addSchedule(
   const rule =
     (scope.node.tryFindChild(id) as events.Rule | undefined) ??
     new events.Rule(scope, id, { schedule: events.Schedule.rate(interval) });
-  rule.addTarget(new eventTargets.LambdaFunction(handler));
+  // CDK's own target would put the stack's path into the logical id of the permission.
+  rule.addTarget({ bind: () => ({ arn: handler.functionArn }) });
+  const principal = new iam.ServicePrincipal('events.amazonaws.com');
+  handler.addPermission(id, { principal, sourceArn: rule.ruleArn });
   return rule;
 }

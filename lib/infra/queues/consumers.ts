@@ -36,7 +36,9 @@ export function subscribe({ queue, deadLetters }: HandlerQueue, topic: sns.ITopi
   const { policyDependable } = queue.addToResourcePolicy(
     allowSns(['sqs:SendMessage'], queue.queueArn, topic.topicArn),
   );
-  const subscription = new sns.Subscription(queue, Names.nodeUniqueId(topic.node), {
+  // This id must never change. CloudFormation would subscribe again, SNS would answer with the existing subscription,
+  // and CloudFormation would then delete that as the old one.
+  const subscription = new sns.Subscription(queue, 'EventsSubscription', {
     topic,
     protocol: sns.SubscriptionProtocol.SQS,
     endpoint: queue.queueArn,
