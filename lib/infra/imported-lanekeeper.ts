@@ -12,12 +12,14 @@ import { Construct } from 'constructs';
 import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { assertRules } from '../core/resources/queue-limits.ts';
 import { tryParseJson } from '../core/values/json.ts';
+import { formatEnvironment } from '../plan/environment.ts';
 import {
-  buildSubmitEnvironment,
+  buildStorageEnvironment,
   type CallerResources,
   checkJobNames,
   grantSubmit,
   type ILanekeeper,
+  listEarlyTargets,
 } from './access/callers.ts';
 import { grantEncryption } from './access/grants.ts';
 import { resolveAlias } from './access/keys.ts';
@@ -71,7 +73,8 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
   }
 
   submitEnvironment(): Record<string, string> {
-    return buildSubmitEnvironment(this.#attributes);
+    const targets = listEarlyTargets(this.#attributes.queues) ?? {};
+    return { ...buildStorageEnvironment(this.#attributes), ...formatEnvironment({ targets }) };
   }
 }
 

@@ -12,19 +12,21 @@ import {
 import { Construct } from 'constructs';
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
 import { fatal } from '../core/failures/failure.ts';
-import { environmentVariables, targets } from '../core/resources/resources.ts';
+import { environmentVariables } from '../core/resources/resources.ts';
 import type { MetricName } from '../core/telemetry/metric-names.ts';
 import type { Project } from '../plan/config/project.ts';
 import { formatEnvironment, listOperatedResources } from '../plan/environment.ts';
 import { createPlan, formatWorker, pickJobs } from '../plan/plan.ts';
 import {
-  buildSubmitEnvironment,
+  buildStorageEnvironment,
   type CallerResources,
   checkJobNames,
   grantSubmit,
   grantWake,
   type ILanekeeper,
+  pickQueues,
 } from './access/callers.ts';
+import { GrantedTargets } from './access/granted-targets.ts';
 import { combineGrants, grantTaskProtection } from './access/grants.ts';
 import { grantFormerKeys } from './access/keys.ts';
 import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './checks/check-props.ts';
@@ -69,6 +71,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   /** @internal */
   readonly deployment: Deployment;
   readonly #config: string;
+  readonly #grantedTargets = new GrantedTargets();
 
   constructor(scope: Construct, id: string, props?: LanekeeperProps);
   /** Takes a config that has been read already. @internal */
@@ -215,14 +218,16 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     const names = allJobs.map(({ name }) => name);
     const unknown = jobs?.find((name) => !names.includes(name));
     if (unknown !== undefined) throw unknownName('grantSubmit', unknown, this.#config, names);
-    return grantSubmit(this.#callerResources, grantee, jobs && pickJobs(allJobs, jobs));
+    const resources = this.#callerResources;
+    const granted = jobs && pickJobs(allJobs, jobs);
+    this.#grantedTargets.addJobQueues(grantee, pickQueues(resources.queues, granted));
+    return grantSubmit(resources, grantee, granted);
   }
 
   submitEnvironment(): Record<string, string> {
-    const wakeUps = this.#wakeUpQueue;
-    const others = wakeUps && { [targets.postgres]: wakeUps.queueArn };
-    if (others && !this.deployment.jobsTable) return formatEnvironment({ targets: others });
-    return buildSubmitEnvironment(this.#callerResources, others);
+    const addresses = formatEnvironment({ targets: this.#grantedTargets.formatVariable() });
+    if (this.#wakeUpQueue && !this.deployment.jobsTable) return addresses;
+    return { ...buildStorageEnvironment(this.#callerResources), ...addresses };
   }
 
   /**
@@ -235,11 +240,14 @@ export class Lanekeeper extends Construct implements ILanekeeper {
    * function its own `LANEKEEPER_TARGETS`
    */
   grantWake(grantee: iam.IGrantable): iam.Grant {
-    if (this.#wakeUpQueue) return grantWake(this.#wakeUpQueue, grantee);
-    throw fatal(
-      'postgres-missing',
-      `there is no relay to wake, because ${this.#config} has no postgres`,
-    );
+    const queue = this.#wakeUpQueue;
+    if (queue === undefined)
+      throw fatal(
+        'postgres-missing',
+        `there is no relay to wake, because ${this.#config} has no postgres`,
+      );
+    this.#grantedTargets.addWakeUpQueue(queue);
+    return grantWake(queue, grantee);
   }
 
   /**

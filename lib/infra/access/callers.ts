@@ -32,9 +32,15 @@ export interface ILanekeeper {
    * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if the function already has other values for these variables
    */
   grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant;
-  /** Returns the environment variables that `createJobs(onAws())` and `postgres.wake()` read, for a container or an imported function. */
+  /**
+   * Returns the environment variables that `createJobs(onAws())` and `postgres.wake()` read, for a container or an imported function.
+   * Give its role `grantSubmit` or `grantWake` too, before or afterwards.
+   */
   submitEnvironment(): Record<string, string>;
 }
+
+/** By the names of their jobs. */
+export type JobQueues = LanekeeperAttributes['queues'];
 
 export interface CallerResources extends LanekeeperAttributes, FormerKeys {
   /** Where the stack keeps the addresses of all queues. */
@@ -54,17 +60,15 @@ export function grantSubmit(
   grantee: iam.IGrantable,
   jobs: readonly JobDescription[] | undefined,
 ): iam.Grant {
-  const { jobsTable, bucket, queues } = resources;
+  const { jobsTable, bucket } = resources;
+  const queues = pickQueues(resources.queues, jobs);
   const handler = findFunction(grantee);
-  if (handler) addSubmitEnvironment(resources, handler);
+  if (handler) addSubmitEnvironment({ ...resources, queues }, handler);
 
-  const sendsTo = Object.keys(queues).filter(
-    (job) => jobs?.some(({ name }) => name === job) ?? true,
-  );
   const statements = [
     ...(jobs ? allowCalls(jobs, 'a caller of grantSubmit') : allowAllCalls()),
     // This names each queue only once, so that 60 of them fit into the policy of an imported role.
-    ...allowNamed(['sqs:SendMessage', 'sqs:GetQueueUrl'], 'queue', sendsTo),
+    ...allowNamed(['sqs:SendMessage', 'sqs:GetQueueUrl'], 'queue', Object.keys(queues)),
   ];
   const grants = grantStatements(grantee, statements, {
     tables: { [tables.jobs]: jobsTable },
@@ -75,6 +79,15 @@ export function grantSubmit(
   const role = grantee.grantPrincipal;
   if (isImportedRole(role)) addRoleSizeCheck(role, role.stack);
   return combineGrants(grants);
+}
+
+/** Returns the queues of these jobs. Without jobs, it returns all. */
+export function pickQueues(
+  queues: JobQueues,
+  jobs: readonly JobDescription[] | undefined,
+): JobQueues {
+  const isPicked = (job: string) => jobs?.some(({ name }) => name === job) ?? true;
+  return Object.fromEntries(Object.entries(queues).filter(([job]) => isPicked(job)));
 }
 
 /** @param queue - the queue that wakes the relay of `postgres` */
@@ -104,18 +117,8 @@ function isImportedRole(principal: iam.IPrincipal): principal is iam.IRole {
   return 'roleName' in principal && !iam.Role.isRole(principal);
 }
 
-export function buildSubmitEnvironment(
-  resources: CallerResources,
-  otherTargets?: NameMap,
-): Record<string, string> {
-  const addresses = formatEnvironment({
-    targets: { ...listEarlyTargets(resources), ...otherTargets },
-  });
-  return { ...buildStorageEnvironment(resources), ...addresses };
-}
-
 /** Returns `undefined` if they are too many for a variable. Unlike URLs, ARNs need no further exports between stacks. */
-function listEarlyTargets({ queues }: CallerResources): NameMap | undefined {
+export function listEarlyTargets(queues: JobQueues): NameMap | undefined {
   const entries = Object.entries(queues).map(([name, { queueArn }]) => [
     targets.job(name),
     queueArn,
@@ -123,7 +126,7 @@ function listEarlyTargets({ queues }: CallerResources): NameMap | undefined {
   return entries.length > maxEntries ? undefined : Object.fromEntries(entries);
 }
 
-function buildStorageEnvironment(
+export function buildStorageEnvironment(
   { jobsTable, bucket }: LanekeeperAttributes,
   otherTables: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
@@ -147,7 +150,7 @@ function addSubmitEnvironment(resources: CallerResources, handler: lambda.Functi
 /** Targets that the user has set stay as they are, because jobs also start without early sends. */
 function addEarlyTargets(resources: CallerResources, handler: lambda.Function): void {
   findTargetsOwner(handler)?.addTargets(
-    listEarlyTargets(resources) ?? shareStoredTargets(resources, handler),
+    listEarlyTargets(resources.queues) ?? shareStoredTargets(resources, handler),
   );
 }
 
@@ -181,7 +184,7 @@ function shareStoredTargets({ stored }: CallerResources, handler: lambda.Functio
   return stored.commandTargets;
 }
 
-function findRootStack(stack: Stack): Stack {
+export function findRootStack(stack: Stack): Stack {
   return stack.nestedStackParent ? findRootStack(stack.nestedStackParent) : stack;
 }
 

@@ -1,0 +1,37 @@
+import { type aws_iam as iam, Lazy, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import { targets } from '../../core/resources/resources.ts';
+import { findRootStack, type JobQueues, listEarlyTargets } from './callers.ts';
+
+/**
+ * Remembers the queues that callers were granted, so that a container's `LANEKEEPER_TARGETS` names no others.
+ *
+ * A container in another stack imports each queue that it names, and CloudFormation refuses to delete an export that
+ * is in use. If the variable named all queues, no job could be removed any more.
+ */
+export class GrantedTargets {
+  readonly #jobQueues = new Map<Stack, JobQueues>();
+  #wakeUpQueue: sqs.IQueue | undefined;
+
+  addJobQueues({ grantPrincipal }: iam.IGrantable, queues: JobQueues): void {
+    if (!Construct.isConstruct(grantPrincipal)) return;
+    const stack = findRootStack(Stack.of(grantPrincipal));
+    this.#jobQueues.set(stack, { ...this.#jobQueues.get(stack), ...queues });
+  }
+
+  /** Every stack gets this one, because a container's role may be elsewhere, and its messages would wait without it. */
+  addWakeUpQueue(queue: sqs.IQueue): void {
+    this.#wakeUpQueue = queue;
+  }
+
+  /** CDK fills in the value during synthesis, when it knows all grants and the stack that uses the value. */
+  formatVariable(): string {
+    return Lazy.uncachedString({
+      produce: ({ scope }) =>
+        JSON.stringify({
+          ...listEarlyTargets(this.#jobQueues.get(findRootStack(Stack.of(scope))) ?? {}),
+          [targets.postgres]: this.#wakeUpQueue?.queueArn,
+        }),
+    });
+  }
+}
