@@ -31,3 +31,30 @@ jobs:
         with:
           python-version: "3.13"
       - run: .ci/run
+
+  # The job above runs a patched LocalStack without Docker. This one follows the guide, as a user does. It hasn't run yet.
+  localstack-image:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          cache: npm
+      - name: Start LocalStack with the guide's command
+        shell: bash
+        run: grep '^docker run ' docs/guides/test-on-localstack.md | sh
+      - name: Create the starter from the package
+        run: |
+          npm ci
+          npm pack
+          node dist/tools/cli/main.js init "$RUNNER_TEMP/shop" --from ./lanekeeper-*.tgz
+      - name: Wait for LocalStack
+        run: curl --fail --retry 60 --retry-delay 2 --retry-all-errors http://127.0.0.1:4566/_localstack/health
+      - run: npm install && npm run test:localstack
+        working-directory: ${{ runner.temp }}/shop
+      - if: failure()
+        run: docker ps --all --quiet | xargs -n 1 docker logs

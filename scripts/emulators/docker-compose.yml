@@ -2,13 +2,12 @@
 # This file is untested: neither image has been started from it yet.
 name: lanekeeper
 services:
-  # This release matches localstack-core 2026.3.0 in localstack.txt. The image needs a token.
+  # This is the last image that needs no account.
   localstack:
     profiles: [localstack]
-    image: localstack/localstack:2026.03.0
+    image: localstack/localstack:4.14.0
     ports: ["127.0.0.1:4566:4566"]
     environment:
-      LOCALSTACK_AUTH_TOKEN: ${LOCALSTACK_AUTH_TOKEN:-}
       DISABLE_EVENTS: "1"
     volumes:
       # Functions run in containers of their own, which LocalStack starts.
@@ -18,7 +17,7 @@ services:
       interval: 2s
       retries: 60
 
-  # This image needs no token. Its name comes from MiniStack's page on PyPI.
+  # This image's name comes from MiniStack's page on PyPI.
   ministack:
     profiles: [ministack]
     image: ministackorg/ministack:1.5.33

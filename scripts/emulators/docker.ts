@@ -17,10 +17,6 @@ function checkPrerequisites(): void {
     exitWithError(
       'Docker is not running, or `docker compose` is missing. `npm run localstack:host` and `npm run test:suite -- localstack adapters` need only Python 3.13.',
     );
-  if (emulator === 'localstack' && !process.env['LOCALSTACK_AUTH_TOKEN'])
-    exitWithError(
-      "LocalStack's image needs LOCALSTACK_AUTH_TOKEN. Set it, or add `-- ministack` to use MiniStack's image, which needs no token.",
-    );
 }
 
 function canRunDocker(...args: readonly string[]): boolean {
