@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 
-/** Installs packages if the script runs as root on Debian, as it does in CI. Elsewhere it does nothing. */
+/** Installs packages if the script runs as root on Debian. Elsewhere it does nothing. */
 export function installDebianPackages(...names: readonly string[]): void {
   if (process.getuid?.() !== 0 || !existsSync('/usr/bin/apt-get')) return;
   console.log(`Installing ${names.join(', ')}…`);

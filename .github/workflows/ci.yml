@@ -30,6 +30,8 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
+      # The suites install these only as root, and the runner's user is not root.
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends postgresql pgbouncer fonts-liberation
       - run: .ci/run
 
   # The job above runs a patched LocalStack without Docker. This one follows the guide, as a user does. It hasn't run yet.

@@ -24,19 +24,16 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # setup-node passes the token on only if it is given a registry, so give it npm's default.
-      - id: registry
-        run: echo "url=$(npm config get registry)" >> "$GITHUB_OUTPUT"
       - uses: actions/setup-node@v6
         with:
           # Trusted publishing needs npm 11.5.1 or later, which comes with Node 24.
           node-version: 24
-          registry-url: ${{ steps.registry.outputs.url }}
           package-manager-cache: false
       - run: npm run release:check
       - run: npm ci
+      # The first version is published by hand, before its tag is pushed.
+      - id: published
+        run: echo "version=$(npm view ".@${GITHUB_REF_NAME#v}" version)" >> "$GITHUB_OUTPUT"
       # npm refuses a prerelease, such as v1.0.0-rc.1, without a tag.
-      - run: npm publish --provenance ${{ contains(github.ref_name, '-') && '--tag next' || '' }}
-        env:
-          # Needed only until the package exists on npm and trusts this workflow.
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+      - if: steps.published.outputs.version == ''
+        run: npm publish --provenance ${{ contains(github.ref_name, '-') && '--tag next' || '' }}

@@ -8,7 +8,10 @@ const problems = findProblems({
   manifest: JSON.parse(read('package.json')),
   changelog: read('docs/CHANGELOG.md'),
   pages: Object.fromEntries(
-    globSync(['README.md', 'docs/**/*.md']).map((path) => [path, read(path)]),
+    globSync(['README.md', 'docs/**/*.md'], { exclude: ['**/node_modules'] }).map((path) => [
+      path,
+      read(path),
+    ]),
   ),
   env: process.env,
 });

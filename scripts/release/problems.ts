@@ -1,5 +1,9 @@
 export interface Release {
-  readonly manifest: { readonly version: string; readonly repository?: { readonly url?: string } };
+  readonly manifest: {
+    readonly version: string;
+    readonly private?: boolean;
+    readonly repository?: { readonly url?: string };
+  };
   readonly changelog: string;
   /** The text of each page of the docs, by its path. */
   readonly pages: Readonly<Record<string, string>>;
@@ -13,6 +17,10 @@ export function findProblems({ manifest, changelog, pages, env }: Release): read
   const repository = findGitHubRepository(manifest);
   const { GITHUB_REPOSITORY: actual = repository, GITHUB_REF_NAME: tag = `v${version}` } = env;
   const problems: string[] = [];
+  if (manifest.private)
+    problems.push(
+      'package.json is private. Once you have checked the name, run: npm pkg delete private',
+    );
   if (repository === undefined)
     problems.push(
       'package.json names no repository on GitHub. Run: npm pkg set repository.type=git repository.url=git+https://github.com/OWNER/NAME.git',
@@ -26,8 +34,10 @@ export function findProblems({ manifest, changelog, pages, env }: Release): read
   if (!changelog.includes(`\n## ${version} `))
     problems.push(`The changelog has no section for ${version}. "npm version" adds it`);
   for (const [path, text] of Object.entries(pages))
-    if (/(not|n't)\s+on\s+npm|not_published/.test(text))
-      problems.push(`${path} says that the package is not on npm. Update its instructions`);
+    if (/(not|n't)\s+on\s+npm|lanekeeper-\S+\.tgz/.test(text))
+      problems.push(
+        `${path} says that the package is not on npm, or installs its tarball. Update its instructions`,
+      );
   return problems;
 }
 

@@ -17,7 +17,9 @@ describe('a release', () => {
     const changelog = readFileSync('docs/CHANGELOG.md', 'utf8');
     const withEntry = changelog.replace('## Unreleased\n', '## Unreleased\n\n- a\n');
 
-    expect(addRelease(withEntry, release)).toContain('\n## 0.2.0 (2026-12-01)\n\n- a\n');
+    expect(addRelease(withEntry, { ...release, version: '0.0.0' })).toContain(
+      '\n## 0.0.0 (2026-12-01)\n\n- a\n',
+    );
   });
 
   it.each([

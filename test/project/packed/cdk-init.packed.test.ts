@@ -60,8 +60,8 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
 
   beforeAll(async () => {
     await project.runCdkInit();
-    const install = page.findCommand('npm install path/to');
-    await project.shell(install.replace(/path\/to\S+/, inject('tarball')));
+    const install = page.findCommand('npm install ');
+    await project.shell(install.replace(/\S*lanekeeper\S*/, inject('tarball')));
     await project.shell(page.findCommand('npm install -D esbuild'));
     for (const { name, code } of page.files) project.writeFile(name, code);
     for (const [name, code] of Object.entries(jobFiles)) project.writeFile(name, code);

@@ -14,7 +14,9 @@ interface PackageJson {
 const readPackageJson = (path: string) => JSON.parse(readFileSync(path, 'utf8')) as PackageJson;
 const ownPackage = JSON.parse(readFileSync('package.json', 'utf8')) as PackageJson & {
   version: string;
+  private?: boolean;
 };
+const url = 'https://example.com/l.tgz';
 
 describe('lanekeeper init', () => {
   let folder: string;
@@ -30,7 +32,7 @@ describe('lanekeeper init', () => {
       .sort();
 
   it('creates a project in a new folder, and prints the next steps', async () => {
-    const { code, stdout, stderr } = await runCli(['init', 'shop'], { cwd: folder });
+    const { code, stdout, stderr } = await runCli(['init', 'shop', '--from', url], { cwd: folder });
 
     expect([code, stderr]).toEqual([0, '']);
     expect(listFiles(join(folder, 'shop'))).toEqual([
@@ -62,7 +64,7 @@ describe('lanekeeper init', () => {
   it('uses the current folder by default, even if it has the files of Git or an editor', async () => {
     for (const name of ['.git', '.vscode']) mkdirSync(join(folder, name));
 
-    const { code, stdout } = await runCli(['init'], { cwd: folder });
+    const { code, stdout } = await runCli(['init', '--from', url], { cwd: folder });
 
     expect(code).toBe(0);
     expect(stdout).not.toContain('cd ');
@@ -111,7 +113,7 @@ describe('lanekeeper init', () => {
     ['vitest', 'my-vitest'],
     ['注文', 'my-project'],
   ])('in the folder "%s", names the project and its stack %s', async (name, expected) => {
-    await runCli(['init', name], { cwd: folder });
+    await runCli(['init', name, '--from', url], { cwd: folder });
     const project = join(folder, name);
 
     expect(readPackageJson(join(project, 'package.json')).name).toBe(expected);
@@ -121,13 +123,13 @@ describe('lanekeeper init', () => {
       expect(readFileSync(join(project, file), 'utf8')).not.toContain('lanekeeper-starter');
   });
 
-  it('depends on this version of lanekeeper, and on the tested versions of other packages', async () => {
-    await runCli(['init'], { cwd: folder });
+  it('depends on the tested versions of other packages', async () => {
+    await runCli(['init', '--from', url], { cwd: folder });
     const { dependencies, devDependencies } = readPackageJson(join(folder, 'package.json'));
     const testedVersions = {
       ...ownPackage.dependencies,
       ...ownPackage.devDependencies,
-      lanekeeper: ownPackage.version,
+      lanekeeper: url,
       // Only test/project/packed runs tsx, and it installs the starter's version.
       tsx: devDependencies['tsx'],
     };
@@ -136,8 +138,22 @@ describe('lanekeeper init', () => {
   });
 
   it.each([
-    ['a version', '0.1.0-next.3', '0.1.0-next.3'],
-    ['a URL', 'https://example.com/l.tgz', 'https://example.com/l.tgz'],
+    ['this version', [], ownPackage.version],
+    ['another version', ['--from', '0.1.0-next.3'], '0.1.0-next.3'],
+  ])('takes %s from npm only once we hold the name there', async (_, args, version) => {
+    const { stderr } = await runCli(['init', ...args], { cwd: folder });
+
+    if (ownPackage.private) {
+      expect(stderr).toContain(`"${version}" would install somebody else's package`);
+      expect(listFiles(folder)).toEqual([]);
+    } else {
+      const { dependencies } = readPackageJson(join(folder, 'package.json'));
+      expect(dependencies['lanekeeper']).toBe(version);
+    }
+  });
+
+  it.each([
+    ['a URL', url, url],
     ['the relative path of a tarball', 'l.tgz', 'file:../l.tgz'],
   ])('accepts %s for --from', async (_, spec, expected) => {
     writeFileSync(join(folder, 'l.tgz'), '');

@@ -21,7 +21,10 @@ export const init = defineCommand({
   async run(shell, options, [path = '.']) {
     const folder = resolve(shell.cwd, path);
     requireEmptyFolder(folder);
-    const names = copyStarter(folder, resolvePackageSpec(options.from, shell.cwd, folder));
+    const ownPackage = readJson(join(packageRoot, 'package.json'));
+    const spec = resolvePackageSpec(options.from ?? ownPackage.version, shell.cwd, folder);
+    if (ownPackage.private) requireTarball(spec);
+    const names = copyStarter(folder, spec);
 
     const shownFolder = relative(shell.cwd, folder);
     shell.print('Created:');
@@ -61,14 +64,21 @@ function requireEmptyFolder(folder: string): void {
 }
 
 /** Returns the value for the project's dependency on lanekeeper. A path becomes relative to the project. */
-function resolvePackageSpec(spec: string | undefined, cwd: string, folder: string): string {
-  if (spec === undefined) return readJson(join(packageRoot, 'package.json')).version;
+function resolvePackageSpec(spec: string, cwd: string, folder: string): string {
   const path = resolve(cwd, spec);
   if (spec !== '' && existsSync(path)) return `file:${relative(folder, path)}`;
   const isPath = /^[./]|\.tgz$/.test(spec) && !URL.canParse(spec);
   if (spec !== '' && !isPath) return spec;
   throw usageError(
     `--from must be a version, a URL or the path of an existing file, got "${spec}"`,
+  );
+}
+
+/** The package is private until we hold its name on npm. Until then, a version would install somebody else's code. */
+function requireTarball(spec: string): void {
+  if (/^(file|https?):/.test(spec)) return;
+  throw usageError(
+    `lanekeeper is not on npm yet, so "${spec}" would install somebody else's package. Run "npm pack" in lanekeeper's repository, and pass the tarball with --from`,
   );
 }
 
