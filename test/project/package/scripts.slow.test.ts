@@ -8,7 +8,7 @@ const scriptNames = listScripts('package.json');
 const starterScriptNames = listScripts('lib/tools/starter/_package.json');
 
 /** These files are about the project that `lanekeeper init` writes, which has scripts of its own. */
-const aboutStarter = /\/(get-started|test-on-localstack|init|starter)\./;
+const aboutStarter = /\/(get-started|test-on-localstack|init|starter|ci)\./;
 
 const choose = (...args: string[]) =>
   spawnSync(process.execPath, ['scripts/choose.ts', ...args], { encoding: 'utf8' });
