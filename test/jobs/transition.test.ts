@@ -4,11 +4,11 @@ import { maxFailureBytes } from '../../lib/core/failures/failure-text.ts';
 import type { Row } from '../../lib/core/ports/store.ts';
 import { shards } from '../../lib/core/resources/resources.ts';
 import type { Json } from '../../lib/core/values/json.ts';
-import { jobSizes } from '../../lib/jobs/limits.ts';
+import { jobSizes } from '../../lib/jobs/constants.ts';
+import { interpretCommit } from '../../lib/jobs/fencing.ts';
 import { dueIn, listDueKeys } from '../../lib/jobs/row/due.ts';
 import { createJobId, type JobRow } from '../../lib/jobs/row/job-row.ts';
 import { buildTransition, fitsInEvent, hasSpaceForEvent } from '../../lib/jobs/row/job-writes.ts';
-import { interpretCommit } from '../../lib/jobs/row/write-results.ts';
 import { end } from '../../lib/jobs/transitions.ts';
 import { queuedJob, runningJob, testTime, toRow } from '../support/job-rows.ts';
 

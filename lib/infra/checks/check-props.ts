@@ -4,7 +4,7 @@ import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { assertRules } from '../../core/resources/queue-limits.ts';
 import { busConsumerName, environmentVariables } from '../../core/resources/resources.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
-import { jobDurations } from '../../jobs/limits.ts';
+import { jobDurations } from '../../jobs/constants.ts';
 import { formatWorker, type Plan, type PlannedWorker } from '../../plan/plan.ts';
 import { functionOptionNames } from '../lambda/function-options.ts';
 import type {

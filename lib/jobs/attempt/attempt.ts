@@ -8,19 +8,14 @@ import type { ObjectInfo } from '../../core/ports/bucket.ts';
 import { type CommitResult, isContentionFailure } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { addDuration, type Duration, seconds } from '../../core/time.ts';
+import { type Bytes, candidateKey, endingLeavesOrphans, uploadCandidate } from '../candidates.ts';
+import { interpretRow, type Superseded, type WriteResult } from '../fencing.ts';
 import { buildRefusalWrite } from '../row/history.ts';
 import { jobRowKey, type RunningJob } from '../row/job-row.ts';
-import { interpretRow, type Superseded, type WriteResult } from '../row/write-results.ts';
 import { listRecords } from '../steps/records.ts';
 import { emitForJob } from '../telemetry.ts';
 import type { Ending } from './ending/end-attempt.ts';
 import { Lease } from './lease.ts';
-import {
-  type Bytes,
-  candidateKey,
-  endingLeavesOrphans,
-  uploadCandidate,
-} from './result-objects.ts';
 
 /** How often a running attempt reads its job's row. With `requestTimeout`, it hears of a cancel within 30 seconds. */
 const cancelCheckInterval = seconds(25);

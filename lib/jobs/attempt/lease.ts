@@ -15,8 +15,8 @@ import {
   multiply,
   subtractDuration,
 } from '../../core/time.ts';
-import { jobRowKey, type RunningJob, sameOwnerConditions } from '../row/job-row.ts';
-import { interpretCommit, type Superseded } from '../row/write-results.ts';
+import { interpretCommit, type Superseded, sameOwnerConditions } from '../fencing.ts';
+import { jobRowKey, type RunningJob } from '../row/job-row.ts';
 import { emitForJob } from '../telemetry.ts';
 import type { AttemptState } from './attempt.ts';
 

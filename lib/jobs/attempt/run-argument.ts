@@ -2,6 +2,7 @@ import { createCompletion, retryLater } from '../../batch/answers.ts';
 import { checkContentType } from '../../core/ports/bucket.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { copyArgument } from '../../core/values/copy-argument.ts';
+import { checkCandidateName } from '../candidates.ts';
 import { createChildSteps } from '../children/child-steps.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
 import { getPermissions } from '../define/get-definition.ts';
@@ -14,7 +15,6 @@ import type { AttemptState } from './attempt.ts';
 import { createAttemptClient } from './attempt-client.ts';
 import { prepareJobWrites } from './ending/user-writes.ts';
 import { ProgressWriter } from './progress.ts';
-import { checkCandidateName } from './result-objects.ts';
 
 /** Creates the argument of the job's `run` function. */
 export function createRunArgument(

@@ -22,7 +22,7 @@ import type { Json } from '../../core/values/json.ts';
 import type { Schema } from '../../core/values/schema.ts';
 import type { Jsonable } from '../../core/values/values.ts';
 import { createJobHandler } from '../attempt/job-handler.ts';
-import type { Bytes } from '../attempt/result-objects.ts';
+import type { Bytes } from '../candidates.ts';
 import type { ChildSteps } from '../children/api.ts';
 import type { JobClient } from '../client/client.ts';
 import type { Group, Limit } from '../lines/settings.ts';

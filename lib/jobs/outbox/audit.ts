@@ -7,7 +7,7 @@ import { dueIndex, parseJobName, tables } from '../../core/resources/resources.t
 import { type Instant, subtractDuration } from '../../core/time.ts';
 import { breakDeadlock } from '../children/deadlock.ts';
 import { repairChildren } from '../children/repair-children.ts';
-import { jobDurations } from '../limits.ts';
+import { jobDurations } from '../constants.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import { listDueKeys } from '../row/due.ts';
 import type { EntryKey } from '../row/entry-keys.ts';

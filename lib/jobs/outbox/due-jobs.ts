@@ -16,8 +16,8 @@ import {
   seconds,
   zero,
 } from '../../core/time.ts';
+import { jobDurations } from '../constants.ts';
 import { sendWakeUp, tryWrites } from '../engine.ts';
-import { jobDurations } from '../limits.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import { type DuePartition, findNextTry, listDueKeys } from '../row/due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';

@@ -24,8 +24,8 @@ import { addDuration, elapsed, max, multiply, seconds } from '../../core/time.ts
 import { endCrashedAttempt } from '../attempt/ending/crash.ts';
 import { cancelChildren } from '../children/cancel-children.ts';
 import { decideWakeAfterChildren, reportToParent } from '../children/follow-up.ts';
+import { jobDurations } from '../constants.ts';
 import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from '../engine.ts';
-import { jobDurations } from '../limits.ts';
 import { noteStart, releaseSlots } from '../lines/advance-line.ts';
 import { findCurrentLimit, getLine } from '../lines/line.ts';
 import type { SharedFills } from '../lines/shared-fills.ts';

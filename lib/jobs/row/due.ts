@@ -28,8 +28,8 @@ import {
   minutes,
   timeToLive,
 } from '../../core/time.ts';
-import { listNeededKeys } from '../attempt/result-objects.ts';
-import { jobDurations } from '../limits.ts';
+import { listNeededKeys } from '../candidates.ts';
+import { jobDurations } from '../constants.ts';
 import { listAwaitedChildren } from '../steps/records.ts';
 import type { ChangedFields } from '../transitions.ts';
 import { getShard, hasEnded, type JobRow, type JobState } from './job-row.ts';

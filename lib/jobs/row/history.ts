@@ -10,8 +10,8 @@ import type { JobId } from '../../core/ids.ts';
 import type { Write } from '../../core/ports/store.ts';
 import { durations, tables } from '../../core/resources/resources.ts';
 import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts';
+import type { Superseded } from '../fencing.ts';
 import type { JobRow, PastAttempt, RunningJob } from './job-row.ts';
-import type { Superseded } from './write-results.ts';
 
 const maxAttempts = 10;
 

@@ -2,7 +2,7 @@ import type { StoredEvent, TraceContext } from '../../core/cloud-event.ts';
 import type { FailureText } from '../../core/failures/failure-text.ts';
 import { type GroupId, type JobId, sha256 } from '../../core/ids.ts';
 import type { ObjectInfo } from '../../core/ports/bucket.ts';
-import type { Condition, Key, Row, Store } from '../../core/ports/store.ts';
+import type { Key, Row, Store } from '../../core/ports/store.ts';
 import { durations, schemaVersion, shards, tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Json } from '../../core/values/json.ts';
@@ -299,43 +299,6 @@ export function findGivenUpTurn({ toRelease = [], group }: JobState): readonly S
 export function getShard(id: string): number {
   return Number.parseInt(id.slice(-4), 16) % shards.length;
 }
-
-// The conditions that protect a job's row. Each has a `guard` name, by which tests and the simulation refer to it.
-
-/** The job still has the owner and the status that it had when this row was read. */
-export function sameOwnerConditions(job: JobState): readonly Condition[] {
-  return [incarnationIs(job.incarnation), generationIs(job.generation), statusIs(job.status)];
-}
-
-/** The job's state has not changed at all since this row was read. */
-export function unchangedConditions(job: JobState): readonly Condition[] {
-  return [incarnationIs(job.incarnation), versionIs(job.version)];
-}
-
-export function incarnationIs(incarnation: string): Condition {
-  return { kind: 'equals', field: 'incarnation', value: incarnation, guard: 'incarnation' };
-}
-
-export function generationIs(generation: number): Condition {
-  return { kind: 'equals', field: 'generation', value: generation, guard: 'generation' };
-}
-
-export function versionIs(version: number): Condition {
-  return { kind: 'equals', field: 'version', value: version, guard: 'version' };
-}
-
-export function statusIs(status: JobRow['status']): Condition {
-  return { kind: 'equals', field: 'status', value: status, guard: 'status' };
-}
-
-export const rowIsAbsent: Condition = { kind: 'absent', guard: 'absent' };
-
-export const schemaIsKnown: Condition = {
-  kind: 'less',
-  field: 'schema',
-  value: schemaVersion + 1,
-  guard: 'schema',
-};
 
 /** A lease counts as expired if it ended before this time, which allows for the owner's clock being behind. */
 export const getLeaseCutoff = (now: Instant): Instant => (now - durations.clockSkew) as Instant;

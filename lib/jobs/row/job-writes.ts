@@ -2,19 +2,12 @@ import type { Condition, Key, Row, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import { countJsonBytes, type Json } from '../../core/values/json.ts';
-import { jobSizes } from '../limits.ts';
+import { jobSizes } from '../constants.ts';
+import { rowIsAbsent, unchangedConditions } from '../fencing.ts';
 import type { Change, ChangedFields, NewEvent } from '../transitions.ts';
 import { type FollowUpFacts, findDueAfterChange, findDueAfterFollowUp } from './due.ts';
 import type { EntryKey } from './entry-keys.ts';
-import {
-  getShard,
-  type JobRow,
-  type JobState,
-  jobRowKey,
-  parseJobId,
-  rowIsAbsent,
-  unchangedConditions,
-} from './job-row.ts';
+import { getShard, type JobRow, type JobState, jobRowKey, parseJobId } from './job-row.ts';
 import { createEventId, packEvent, packFields } from './row-format.ts';
 
 /** A change that is ready to be committed. */

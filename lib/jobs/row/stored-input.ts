@@ -10,8 +10,8 @@ import type { Row, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { addDuration } from '../../core/time.ts';
 import { countBytes } from '../../core/values/json.ts';
-import { encodeChunks } from '../attempt/result-objects.ts';
-import { jobDurations, jobSizes } from '../limits.ts';
+import { encodeChunks } from '../candidates.ts';
+import { jobDurations, jobSizes } from '../constants.ts';
 import { dueIn } from './due.ts';
 import { type JobRow, jobRowKey } from './job-row.ts';
 

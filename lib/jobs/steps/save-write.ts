@@ -1,5 +1,6 @@
 import type { Write } from '../../core/ports/store.ts';
-import { type RunningJob, sameOwnerConditions } from '../row/job-row.ts';
+import { sameOwnerConditions } from '../fencing.ts';
+import type { RunningJob } from '../row/job-row.ts';
 import { buildUpdate } from '../row/job-writes.ts';
 import { describeSave, type RecordFields } from './records.ts';
 

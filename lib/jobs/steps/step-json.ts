@@ -6,7 +6,7 @@
 import { fatal } from '../../core/failures/failure.ts';
 import { countBytes } from '../../core/values/json.ts';
 import { checkValue, jsonFormat, type ValueFormat } from '../../core/values/values.ts';
-import { jobSizes } from '../limits.ts';
+import { jobSizes } from '../constants.ts';
 
 const mark = '\0';
 

@@ -6,7 +6,7 @@
 import type { Clock } from '../../core/ports/clock.ts';
 import { dueIndex, tables } from '../../core/resources/resources.ts';
 import { type Duration, hours, type Instant, minutes } from '../../core/time.ts';
-import { jobDurations } from '../../jobs/limits.ts';
+import { jobDurations } from '../../jobs/constants.ts';
 import type { Schedule } from '../../jobs/schedules/schedule.ts';
 import { parseScheduleRow, scheduleRowKey } from '../../jobs/schedules/schedule-rows.ts';
 import { decideScheduleStep } from '../../jobs/schedules/submit-ticks.ts';

@@ -11,7 +11,7 @@ import {
   min,
   zero,
 } from '../../core/time.ts';
-import { jobDurations } from '../../jobs/limits.ts';
+import { jobDurations } from '../../jobs/constants.ts';
 import type { JobRow } from '../../jobs/row/job-row.ts';
 import { listDefinitions, listTables } from '../../plan/config/check-config.ts';
 import { assembleParts, type LocalParts, type SimulationHooks } from '../assemble.ts';

@@ -2,7 +2,7 @@ import type { JobId } from '../../core/ids.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
-import { jobDurations } from '../../jobs/limits.ts';
+import { jobDurations } from '../../jobs/constants.ts';
 import { createJobId, hasEnded, type JobRow } from '../../jobs/row/job-row.ts';
 import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
 import { findNextTick, type Timing } from '../../jobs/schedules/schedule.ts';

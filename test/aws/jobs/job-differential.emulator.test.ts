@@ -11,6 +11,7 @@ import { applyCancelRequest, type Ending } from '../../../lib/jobs/attempt/endin
 import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
+import { interpretCommit } from '../../../lib/jobs/fencing.ts';
 import { SharedFills } from '../../../lib/jobs/lines/shared-fills.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
@@ -22,7 +23,6 @@ import {
   readJobRow,
 } from '../../../lib/jobs/row/job-row.ts';
 import { buildMark } from '../../../lib/jobs/row/job-writes.ts';
-import { interpretCommit } from '../../../lib/jobs/row/write-results.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { skipUnconfirmedRuns } from '../../support/contract/store-calls.ts';
 import { createTestResources, type TestResources } from '../support/resources.ts';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Backend, createJobs, defineJob } from '../../../lib/index.ts';
-import { candidateKey } from '../../../lib/jobs/attempt/result-objects.ts';
+import { candidateKey } from '../../../lib/jobs/candidates.ts';
 import { type JobRow, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../../support/backend.ts';

@@ -10,6 +10,7 @@ import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
+import { interpretCommit } from '../../../lib/jobs/fencing.ts';
 import {
   createJobId,
   jobRowKey,
@@ -17,7 +18,6 @@ import {
   type RunningJob,
 } from '../../../lib/jobs/row/job-row.ts';
 import { buildTransition } from '../../../lib/jobs/row/job-writes.ts';
-import { interpretCommit } from '../../../lib/jobs/row/write-results.ts';
 import { createWaitingEnding } from '../../../lib/jobs/steps/waits/waits.ts';
 import { create, wake } from '../../../lib/jobs/transitions.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';

@@ -10,7 +10,7 @@ import {
   seconds,
   transient,
 } from '../../../lib/index.ts';
-import { encodeChunks } from '../../../lib/jobs/attempt/result-objects.ts';
+import { encodeChunks } from '../../../lib/jobs/candidates.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { durations, sizeLimits } from '../../../lib/core/resources/resources.ts';
 import { days, minutes } from '../../../lib/core/time.ts';
-import { jobSizes } from '../../../lib/jobs/limits.ts';
+import { jobSizes } from '../../../lib/jobs/constants.ts';
 import { commands } from '../../../lib/tools/cli/commands.ts';
 import { pages } from './pages.ts';
 

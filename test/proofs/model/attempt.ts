@@ -11,13 +11,9 @@ import {
 import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite, interpretRenewal } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
-import {
-  candidateKey,
-  endingLeavesOrphans,
-  listNeededKeys,
-} from '../../../lib/jobs/attempt/result-objects.ts';
+import { candidateKey, endingLeavesOrphans, listNeededKeys } from '../../../lib/jobs/candidates.ts';
+import { interpretCommit, type WriteResult } from '../../../lib/jobs/fencing.ts';
 import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
-import { interpretCommit, type WriteResult } from '../../../lib/jobs/row/write-results.ts';
 import { findRecord } from '../../../lib/jobs/steps/records.ts';
 import { buildSaveWrite } from '../../../lib/jobs/steps/save-write.ts';
 import {

@@ -8,12 +8,13 @@ import { applyCancelRequest, type Ending } from '../../../lib/jobs/attempt/endin
 import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
-import { candidateKey, isOrphan } from '../../../lib/jobs/attempt/result-objects.ts';
+import { candidateKey, isOrphan } from '../../../lib/jobs/candidates.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
-import { jobLimits } from '../../../lib/jobs/limits.ts';
+import { jobLimits } from '../../../lib/jobs/constants.ts';
+import { interpretCommit } from '../../../lib/jobs/fencing.ts';
 import {
   hasEnded,
   type JobRow,
@@ -21,7 +22,6 @@ import {
   type RunningJob,
 } from '../../../lib/jobs/row/job-row.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
-import { interpretCommit } from '../../../lib/jobs/row/write-results.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { queuedJob, testTime } from '../../support/job-rows.ts';
 import {

@@ -1,9 +1,5 @@
 import { hours, type Instant } from '../../../lib/index.ts';
-import {
-  isOrphan,
-  listNeededKeys,
-  parseCandidateKey,
-} from '../../../lib/jobs/attempt/result-objects.ts';
+import { isOrphan, listNeededKeys, parseCandidateKey } from '../../../lib/jobs/candidates.ts';
 import { hasEnded } from '../../../lib/jobs/row/job-row.ts';
 import { testTime } from '../../support/job-rows.ts';
 import {

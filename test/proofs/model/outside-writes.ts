@@ -7,8 +7,8 @@ import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
+import { jobDurations } from '../../../lib/jobs/constants.ts';
 import type { Decision } from '../../../lib/jobs/engine.ts';
-import { jobDurations } from '../../../lib/jobs/limits.ts';
 import { countSweep } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { hasLeftovers } from '../../../lib/jobs/row/due.ts';
 import { getLeaseCutoff, hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';

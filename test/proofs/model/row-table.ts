@@ -1,7 +1,7 @@
 import type { Condition, Row, Write } from '../../../lib/core/ports/store.ts';
 import { canonicalJson } from '../../../lib/core/values/canonical-json.ts';
 import { days } from '../../../lib/index.ts';
-import { isOrphan, listNeededKeys } from '../../../lib/jobs/attempt/result-objects.ts';
+import { isOrphan, listNeededKeys } from '../../../lib/jobs/candidates.ts';
 import { hasEnded, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { isUserRecordField } from '../../../lib/jobs/steps/records.ts';
 import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';

@@ -1,5 +1,5 @@
 import type { OperatorAction } from '../../../lib/jobs/client/operator-actions.ts';
-import { jobLimits } from '../../../lib/jobs/limits.ts';
+import { jobLimits } from '../../../lib/jobs/constants.ts';
 import type { Notification } from '../../../lib/jobs/steps/waits/notifications.ts';
 import type { WorkerAction } from './attempt.ts';
 

@@ -54,7 +54,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/attempt/job-handler.test.ts',
     'defers a command if a newer deployment wrote the job’s row, at generation %i',
   ],
-  'result jobs/row/write-results newer-schema': [
+  'result jobs/fencing newer-schema': [
     'test/jobs/transition.test.ts',
     'is neither committed nor superseded if a newer deployment changed the row',
   ],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as v from 'valibot';
 import { days, defineJob, hours, minutes, permanent } from '../../../lib/index.ts';
-import { listNeededKeys } from '../../../lib/jobs/attempt/result-objects.ts';
+import { listNeededKeys } from '../../../lib/jobs/candidates.ts';
 import { assembleParts, type LocalParts } from '../../../lib/local/assemble.ts';
 import type { LocalEnvironment } from '../../../lib/local/index.ts';
 import { readLocalJobs, startEnvironment } from '../../../lib/local/start-local.ts';

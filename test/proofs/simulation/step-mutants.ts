@@ -70,7 +70,7 @@ export const stepMutants: Mutants = {
   // A saved step does not keep its files from the sweeper.
   'file-of-step-swept': [
     {
-      file: 'lib/jobs/attempt/result-objects.ts',
+      file: 'lib/jobs/candidates.ts',
       find: 'return fileKeys.concat(',
       replace: 'return [].concat(',
     },

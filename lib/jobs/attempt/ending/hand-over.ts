@@ -2,10 +2,11 @@ import type { MessageContext } from '../../../core/invocation/handler-context.ts
 import { addDuration, seconds } from '../../../core/time.ts';
 import type { Engine } from '../../engine.ts';
 import { tryWrites } from '../../engine.ts';
+import { unchangedConditions } from '../../fencing.ts';
 import { noteStart, releaseSlots } from '../../lines/advance-line.ts';
 import { markFollowedUp } from '../../outbox/follow-up.ts';
 import { publishEvents } from '../../outbox/publish-events.ts';
-import { findGivenUpTurn, hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
+import { findGivenUpTurn, hasEnded, type JobRow } from '../../row/job-row.ts';
 import { buildUpdate } from '../../row/job-writes.ts';
 import { reportFailedFollowUp } from '../../telemetry.ts';
 

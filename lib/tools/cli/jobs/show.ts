@@ -3,7 +3,7 @@ import { nameError } from '../../../core/failures/error-names.ts';
 import type { Bucket } from '../../../core/ports/bucket.ts';
 import type { Store } from '../../../core/ports/store.ts';
 import { elapsed, formatIsoTime } from '../../../core/time.ts';
-import { listNeededKeys, parseCandidateKey } from '../../../jobs/attempt/result-objects.ts';
+import { listNeededKeys, parseCandidateKey } from '../../../jobs/candidates.ts';
 import { entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { getIncarnationPrefix } from '../../../jobs/row/row-format.ts';

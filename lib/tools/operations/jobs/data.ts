@@ -1,6 +1,6 @@
 import type { JobId } from '../../../core/ids.ts';
 import { type Json, tryParseJson } from '../../../core/values/json.ts';
-import { stepValueKey } from '../../../jobs/attempt/result-objects.ts';
+import { stepValueKey } from '../../../jobs/candidates.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { readStoredInput } from '../../../jobs/row/stored-input.ts';
 import { findRecord, listRecords, recordField } from '../../../jobs/steps/records.ts';

@@ -1,7 +1,7 @@
 import type { Write } from '../../../../lib/core/ports/store.ts';
 import { tables } from '../../../../lib/core/resources/resources.ts';
 import type { TelemetryEvent } from '../../../../lib/core/telemetry/telemetry-event.ts';
-import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/attempt/result-objects.ts';
+import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/candidates.ts';
 import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { EffectOf } from '../../../../lib/local/recorder.ts';

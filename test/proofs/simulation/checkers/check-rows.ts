@@ -1,5 +1,5 @@
 import { seconds } from '../../../../lib/core/time.ts';
-import { jobLimits } from '../../../../lib/jobs/limits.ts';
+import { jobLimits } from '../../../../lib/jobs/constants.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import {
   type Checker,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { maxTime } from '../../../../lib/core/time.ts';
-import { jobSizes } from '../../../../lib/jobs/limits.ts';
+import { jobSizes } from '../../../../lib/jobs/constants.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import {
   findRecord,

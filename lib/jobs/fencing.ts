@@ -1,5 +1,56 @@
-import type { CommitResult, Row } from '../../core/ports/store.ts';
-import { type JobRow, parseJobRow, type RunningJob } from './job-row.ts';
+/*
+ * Fencing: a worker that has lost its job can't change it any more, however late it wakes up.
+ *
+ * 1. Worker A claims a job, which raises the row's *generation* to 1. Then A freezes.
+ * 2. A's lease expires. Worker B claims the job, which raises the generation to 2.
+ * 3. A wakes up and saves its result, on the condition that the generation is 1. DynamoDB refuses: A is fenced off.
+ *
+ * The generation says who owns the job. The *version* says whether its state has changed since it was read, which
+ * also happens under one owner. Say an operator requests a cancel while B decides to retry. B's write requires the
+ * version that B knows, so it is refused, and B decides again from the new row.
+ *
+ * This file has the conditions that make up the fence, and explains DynamoDB's response to a fenced write. Each
+ * condition has a `guard` name, by which tests refer to it. S3 can't check them, so files need candidates.ts.
+ */
+
+import type { CommitResult, Condition, Row } from '../core/ports/store.ts';
+import { schemaVersion } from '../core/resources/resources.ts';
+import { type JobRow, type JobState, parseJobRow, type RunningJob } from './row/job-row.ts';
+
+/** The job still has the owner and the status that it had when this row was read. */
+export function sameOwnerConditions(job: JobState): readonly Condition[] {
+  return [incarnationIs(job.incarnation), generationIs(job.generation), statusIs(job.status)];
+}
+
+/** The job's state has not changed at all since this row was read. */
+export function unchangedConditions(job: JobState): readonly Condition[] {
+  return [incarnationIs(job.incarnation), versionIs(job.version)];
+}
+
+export function incarnationIs(incarnation: string): Condition {
+  return { kind: 'equals', field: 'incarnation', value: incarnation, guard: 'incarnation' };
+}
+
+export function generationIs(generation: number): Condition {
+  return { kind: 'equals', field: 'generation', value: generation, guard: 'generation' };
+}
+
+export function versionIs(version: number): Condition {
+  return { kind: 'equals', field: 'version', value: version, guard: 'version' };
+}
+
+export function statusIs(status: JobRow['status']): Condition {
+  return { kind: 'equals', field: 'status', value: status, guard: 'status' };
+}
+
+export const rowIsAbsent: Condition = { kind: 'absent', guard: 'absent' };
+
+export const schemaIsKnown: Condition = {
+  kind: 'less',
+  field: 'schema',
+  value: schemaVersion + 1,
+  guard: 'schema',
+};
 
 /** The result of a write by which an attempt changes its job. */
 export type WriteResult =

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { CreateResult } from '../../../lib/core/ports/bucket.ts';
+import type { CreateResult } from '../../lib/core/ports/bucket.ts';
 import {
   candidateKey,
   checkCandidateName,
@@ -8,12 +8,12 @@ import {
   isOrphan,
   parseCandidateKey,
   uploadCandidate,
-} from '../../../lib/jobs/attempt/result-objects.ts';
-import { createJobId, type JobRow } from '../../../lib/jobs/row/job-row.ts';
-import { inputPrefix } from '../../../lib/jobs/row/stored-input.ts';
-import { createTestBackend } from '../../support/backend.ts';
-import { collect } from '../../support/collect.ts';
-import { runningJob } from '../../support/job-rows.ts';
+} from '../../lib/jobs/candidates.ts';
+import { createJobId, type JobRow } from '../../lib/jobs/row/job-row.ts';
+import { inputPrefix } from '../../lib/jobs/row/stored-input.ts';
+import { createTestBackend } from '../support/backend.ts';
+import { collect } from '../support/collect.ts';
+import { runningJob } from '../support/job-rows.ts';
 
 const read = (data: unknown) => collect(encodeChunks(data as string, async () => {}));
 

@@ -1,13 +1,25 @@
-import { type Failure, fatal } from '../../core/failures/failure.ts';
-import { ownOutage } from '../../core/failures/own-errors.ts';
-import { checkKeyText, encodeKey, type JobId } from '../../core/ids.ts';
-import { isOwnUpload, type ObjectInfo, type StoredObjectInfo } from '../../core/ports/bucket.ts';
-import { isBytes } from '../../core/values/json.ts';
-import { hasEnded, type JobRow, type RunningJob } from '../row/job-row.ts';
-import { getIncarnationPrefix } from '../row/row-format.ts';
-import { listRecords, type StepRecord } from '../steps/records.ts';
-import type { AttemptState } from './attempt.ts';
-import type { Ending } from './ending/end-attempt.ts';
+/*
+ * Candidate files: several workers may upload a job's file, and only the winner's becomes its result.
+ *
+ * S3 can't check who owns a job. With one key for all attempts, a frozen worker could wake up and overwrite the result.
+ * So a file becomes the result in three stages:
+ *
+ * 1. Each attempt uploads its own *candidate*, under a key that contains its generation.
+ * 2. The write that completes the job *promotes* one candidate, by saving its key as the row's `result`. That write is
+ *    fenced (fencing.ts), so only one attempt can promote.
+ * 3. The other candidates are *orphans*, which the sweeper deletes.
+ */
+
+import { type Failure, fatal } from '../core/failures/failure.ts';
+import { ownOutage } from '../core/failures/own-errors.ts';
+import { checkKeyText, encodeKey, type JobId } from '../core/ids.ts';
+import { isOwnUpload, type ObjectInfo, type StoredObjectInfo } from '../core/ports/bucket.ts';
+import { isBytes } from '../core/values/json.ts';
+import type { AttemptState } from './attempt/attempt.ts';
+import type { Ending } from './attempt/ending/end-attempt.ts';
+import { hasEnded, type JobRow, type RunningJob } from './row/job-row.ts';
+import { getIncarnationPrefix } from './row/row-format.ts';
+import { listRecords, type StepRecord } from './steps/records.ts';
 
 /** Data for an object. Text is stored as UTF-8. */
 export type Bytes = string | Uint8Array;
@@ -20,9 +32,7 @@ interface Upload {
 }
 
 /**
- * Uploads an object of an attempt, and makes sure that it arrived.
- *
- * Such an object is called a candidate, because it becomes the job's result only if the attempt completes with it.
+ * Uploads a candidate, and makes sure that it arrived.
  *
  * @throws Failure `file-taken` if the key holds other bytes, `upload-unconfirmed` if S3 does not confirm the
  * upload
