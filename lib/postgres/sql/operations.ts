@@ -1,13 +1,12 @@
+import { readEachTarget } from './each-target.ts';
+
 /** The SQL of the command line, the doctor and the console. Times and ages are in milliseconds. */
 export const operationsSql = `
 -- Returns the first row of each group, with its block. It looks only at the oldest rows, so a long backlog costs no more.
 create or replace function lanekeeper.backlog(request text) returns text
 language sql security definer set search_path = pg_catalog, pg_temp set jit = off as $$
   with oldest as (
-    -- The index begins with the target, so each target is read by itself.
-    select of_target.* from lanekeeper.targets, lateral (
-      select position, id, target, group_id, committed_at from lanekeeper.outbox
-      where target = targets.name and position is not null order by position limit 10000) as of_target
+    select position, id, target, group_id, committed_at from ${readEachTarget('10000')}
     order by position limit 10000
   ), firsts as (
     select distinct on (target, group_id) *, count(*) over (partition by target, group_id) as row_count

@@ -1,3 +1,15 @@
+import { readEachTarget } from './each-target.ts';
+
+/** Whether `lanekeeper.read` may return a row. `relay_time` and `skipped` are variables of that function. */
+const maySend = `
+          not exists (select from lanekeeper.blocks
+            where blocks.target = outbox.target and blocks.group_id = outbox.group_id and retry_at > relay_time)
+          -- The group of a notification or a cancellation is its job's id. It waits for an older row that submits the job.
+          -- "+ 0" keeps the planner from searching all older rows by their position instead.
+          and (target <> 'jobs' or job is not null or not exists (select from lanekeeper.outbox as submission
+            where submission.job = outbox.group_id and submission.position + 0 < outbox.position))
+          and target || ' ' || group_id not in (select unnest(skipped))`;
+
 /** The SQL of the relay. Blocks go by the relay's clock, whose time comes as `now`, so that a test can advance it. */
 export const relaySql = `
 -- A group that the relay leaves alone until retry_at. An empty group_id stands for the whole target.
@@ -56,18 +68,7 @@ begin
   if claim->>'owner' is not null then return claim; end if;
   return (
     with oldest as (
-      -- Each target is read by itself, so the backlog of one that is down doesn't slow the others.
-      select of_target.* from lanekeeper.targets, lateral (
-        select position, id, target, group_id, body, trace from lanekeeper.outbox
-        where target = targets.name and position is not null
-          and not exists (select from lanekeeper.blocks
-            where blocks.target = outbox.target and blocks.group_id = outbox.group_id and retry_at > relay_time)
-          -- The group of a notification or a cancellation is its job's id. It waits for an older row that submits the job.
-          -- "+ 0" keeps the planner from searching all older rows by their position instead.
-          and (target <> 'jobs' or job is not null or not exists (select from lanekeeper.outbox as submission
-            where submission.job = outbox.group_id and submission.position + 0 < outbox.position))
-          and target || ' ' || group_id not in (select unnest(skipped))
-        order by position limit max_rows) as of_target
+      select position, id, target, group_id, body, trace from ${readEachTarget('max_rows', maySend)}
       where targets.name not in (select target from lanekeeper.blocks where group_id = '' and retry_at > relay_time)
       order by position limit max_rows
     ), ranked as (
@@ -122,9 +123,7 @@ language sql security definer set search_path = pg_catalog, pg_temp set enable_s
   select json_build_object(
     'oldest', coalesce((
       select max(greatest(1, ceil(extract(epoch from clock_timestamp() - committed_at) * 1000)))
-      from lanekeeper.targets, lateral (
-        select committed_at from lanekeeper.outbox
-        where target = targets.name and position is not null order by position limit 1) as first_row), 0),
+      from ${readEachTarget('1')}), 0),
     'blocks', (select count(*) from lanekeeper.blocks))::text
 $$;
 `;
