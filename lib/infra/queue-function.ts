@@ -31,9 +31,30 @@ import { resolveFifoHandlerLimits } from './queues/queue-limits.ts';
  * new QueueFunction(stack, 'Orders', { entry: 'functions/orders.ts' }).grantSend(shop);
  */
 export class QueueFunction extends Construct {
+  /**
+   * For a setting that has no prop, such as a delivery delay, override it on the queue that the construct has created.
+   *
+   * @example
+   * import type { CfnQueue } from 'aws-cdk-lib/aws-sqs';
+   * import { QueueFunction } from 'lanekeeper/infra';
+   *
+   * const { queue } = new QueueFunction(stack, 'Orders', { entry: 'functions/orders.ts' });
+   * (queue.node.defaultChild as CfnQueue).delaySeconds = 30;
+   */
   readonly queue: sqs.IQueue;
   readonly deadLetters: sqs.IQueue;
   readonly function: lambda.Function;
+  /**
+   * The event source mapping between the queue and the function. Override it to add a filter, or to deploy it disabled.
+   *
+   * @example
+   * import type { CfnEventSourceMapping } from 'aws-cdk-lib/aws-lambda';
+   * import { QueueFunction } from 'lanekeeper/infra';
+   *
+   * const { mapping } = new QueueFunction(stack, 'Orders', { entry: 'functions/orders.ts' });
+   * (mapping.node.defaultChild as CfnEventSourceMapping).enabled = false;
+   */
+  readonly mapping: lambda.EventSourceMapping;
   readonly alarms: readonly cloudwatch.Alarm[] = [];
 
   constructor(scope: Construct, id: string, given: QueueFunctionProps) {
@@ -50,6 +71,7 @@ export class QueueFunction extends Construct {
     this.queue = worker.queue;
     this.deadLetters = worker.deadLetters;
     this.function = worker.function;
+    this.mapping = worker.mapping;
     grantStatements(this.function, allowReceiving(id), { queues: { [id]: worker } });
     checkQueueSenders(this, worker);
     addRules(this, () => listKeyRules(this, props));

@@ -1,10 +1,12 @@
 import { Duration, aws_lambda as lambda } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
+import type { CfnQueue } from 'aws-cdk-lib/aws-sqs';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { readFunctionLimits } from '../../lib/aws/settings.ts';
 import { relayStreamFilter } from '../../lib/core/resources/resources.ts';
 import { defineQueue } from '../../lib/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { listPermissions } from './permissions.ts';
 import {
   copyJob,
@@ -13,6 +15,7 @@ import {
   customStack,
   defaultStack,
   defineEmptyConsumer,
+  entry,
   queueStack,
   toTemplate,
   workerStack,
@@ -348,6 +351,18 @@ describe('a config with only a queue', () => {
 });
 
 describe('the QueueFunction construct', () => {
+  it('can be deployed disabled, and with a delivery delay', () => {
+    const stack = createStack();
+    const { mapping, queue } = new QueueFunction(stack, 'Orders', { entry });
+
+    (mapping.node.defaultChild as lambda.CfnEventSourceMapping).enabled = false;
+    (queue.node.defaultChild as CfnQueue).delaySeconds = 30;
+
+    const template = toTemplate(stack);
+    template.hasResourceProperties('AWS::Lambda::EventSourceMapping', { Enabled: false });
+    template.hasResourceProperties('AWS::SQS::Queue', { DelaySeconds: 30 });
+  });
+
   it('has no table or bucket, and dead-letters a message after ten receives', () => {
     workerStack().template.hasResourceProperties('AWS::SQS::Queue', {
       RedrivePolicy: objectLike({ maxReceiveCount: 10 }),
