@@ -105,17 +105,15 @@ export function wrapEachRequest<Command extends HasMiddleware>(
   return command;
 }
 
-/** Imports an optional peer dependency. @throws Failure `package-missing` if it is not installed */
-export async function importOptional<Module>(
-  name: string,
-  load: () => Promise<Module>,
-): Promise<Module> {
-  try {
-    return await load();
-  } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
-    if (!code.endsWith('MODULE_NOT_FOUND')) throw cause;
-    const message = `the package ${name} is required but not installed. Run: npm install ${name}`;
-    throw fatal('package-missing', message, { facts: { package: name }, cause });
-  }
+/**
+ * Explains why the import of an optional peer dependency has failed. Call it in a `.catch` directly on the `import()`:
+ * esbuild then bundles the code even if the package is missing.
+ *
+ * @param names - the packages to install
+ * @throws Failure `package-missing`, or `cause` if that is another error
+ */
+export function explainImportError(cause: unknown, names: readonly string[]): never {
+  if (names.length === 0 || !String(Object(cause).code).endsWith('MODULE_NOT_FOUND')) throw cause;
+  const message = `a client of the AWS SDK is not installed. Run: npm install ${names.join(' ')}`;
+  throw fatal('package-missing', message, { facts: { packages: names }, cause });
 }

@@ -20,7 +20,7 @@ import {
   readEmulator,
 } from '../aws/emulators.ts';
 import { fatal } from '../core/failures/failure.ts';
-import { isInstalled } from '../plan/own-files.ts';
+import { isInstalled, listMissingClients } from '../plan/own-files.ts';
 import type { MonitoringProps } from './props.ts';
 
 const differences: Readonly<Record<Emulator, string>> = {
@@ -60,21 +60,13 @@ function keepOffAws(scope: Construct, emulator: Emulator): void {
   );
 }
 
-/** A bundle can refer to these clients without ever loading them, so a project need not install them. */
-const optionalClients: readonly string[] = [
-  '@aws-sdk/client-cloudformation',
-  '@aws-sdk/client-cloudwatch',
-  '@aws-sdk/client-eventbridge',
-  '@aws-sdk/client-lambda',
-  '@aws-sdk/client-sns',
-];
-
 /** Lambda provides the AWS SDK, but an emulator may not. So there, a function's bundle includes it. */
 export function adaptBundling(bundling: nodejs.BundlingOptions): nodejs.BundlingOptions {
   if (readEmulator() === undefined) return bundling;
   const externalModules = [
     ...(bundling.externalModules ?? []).filter((name) => !name.startsWith('@aws-sdk/')),
-    ...optionalClients.filter((name) => !isInstalled(name)),
+    // A bundle can refer to these clients without ever loading them.
+    ...listMissingClients(),
   ];
   return { ...bundling, bundleAwsSDK: false, externalModules };
 }

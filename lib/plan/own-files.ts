@@ -11,6 +11,13 @@ export function getBuiltInEntry(name: string): string {
   return getOwnFile(`aws/functions/${name}`);
 }
 
+/** Lists the optional SDK clients that work on a deployment, and that the project has not installed. */
+export function listMissingClients(): readonly string[] {
+  return ['cloudformation', 'cloudwatch', 'eventbridge', 'lambda', 'sns']
+    .map((service) => `@aws-sdk/client-${service}`)
+    .filter((name) => !isInstalled(name));
+}
+
 /** Whether lanekeeper finds one of its optional peer dependencies. */
 export function isInstalled(name: string): boolean {
   try {

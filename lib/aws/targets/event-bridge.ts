@@ -2,7 +2,7 @@ import type { PutEventsResultEntry } from '@aws-sdk/client-eventbridge';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { sizeLimits } from '../../core/resources/resources.ts';
 import { countBytes, tryParseJson } from '../../core/values/json.ts';
-import { bindToInvocation, type ClientConfig, importOptional, withPool } from '../clients.ts';
+import { bindToInvocation, type ClientConfig, explainImportError, withPool } from '../clients.ts';
 import { missingResult, type Transport } from './transport.ts';
 
 /**
@@ -12,9 +12,8 @@ import { missingResult, type Transport } from './transport.ts';
  * test suite). So sending never reveals a deleted bus. Only `lanekeeper doctor` does.
  */
 export async function loadEventBridgeTransport(config: ClientConfig): Promise<Transport> {
-  const { EventBridgeClient, PutEventsCommand } = await importOptional(
-    '@aws-sdk/client-eventbridge',
-    () => import('@aws-sdk/client-eventbridge'),
+  const { EventBridgeClient, PutEventsCommand } = await import('@aws-sdk/client-eventbridge').catch(
+    (error) => explainImportError(error, ['@aws-sdk/client-eventbridge']),
   );
   const client = withPool(new EventBridgeClient(config), config);
   return {

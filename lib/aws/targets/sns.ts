@@ -1,6 +1,6 @@
 import { countMessageBytes, isUntraced } from '../../core/ports/sender.ts';
 import { sizeLimits } from '../../core/resources/resources.ts';
-import { bindToInvocation, type ClientConfig, importOptional, withPool } from '../clients.ts';
+import { bindToInvocation, type ClientConfig, explainImportError, withPool } from '../clients.ts';
 import {
   findEntryResult,
   removeTraceHeader,
@@ -10,9 +10,8 @@ import {
 
 /** Loads the transport to SNS FIFO topics, which keep each group in order and drop duplicates for five minutes. */
 export async function loadSnsTransport(config: ClientConfig): Promise<Transport> {
-  const { PublishBatchCommand, SNSClient } = await importOptional(
-    '@aws-sdk/client-sns',
-    () => import('@aws-sdk/client-sns'),
+  const { PublishBatchCommand, SNSClient } = await import('@aws-sdk/client-sns').catch((error) =>
+    explainImportError(error, ['@aws-sdk/client-sns']),
   );
   const client = withPool(new SNSClient(config), config);
   return {

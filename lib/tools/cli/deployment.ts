@@ -1,4 +1,3 @@
-import { importOptional } from '../../aws/clients.ts';
 import { onAws } from '../../aws/on-aws.ts';
 import { resolveTargets } from '../../aws/settings.ts';
 import { loadNames } from '../../aws/stored-names.ts';
@@ -11,6 +10,7 @@ import { SqsQueueAdmin } from '../operations/aws/queue-admin.ts';
 import { formatCount } from '../operations/format.ts';
 import { MeteredStore } from '../operations/metered-store.ts';
 import type { Source } from '../operations/source.ts';
+import { explainMissingClients } from '../optional-clients.ts';
 import { jsonOption, type OptionValues, type Shell } from './command.ts';
 import { connectToDev, selectDev } from './project/dev-source.ts';
 
@@ -92,9 +92,8 @@ async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<S
 }
 
 async function readAlarms(construct: string) {
-  const { listFiringAlarms } = await importOptional(
-    '@aws-sdk/client-cloudwatch',
-    () => import('../operations/aws/firing-alarms.ts'),
+  const { listFiringAlarms } = await import('../operations/aws/firing-alarms.ts').catch(
+    explainMissingClients,
   );
   return listFiringAlarms(construct);
 }
@@ -166,9 +165,8 @@ export function createUnnamedFailure(alternative: string): Failure {
 
 /** Reads the names of a stack's resources from its outputs. */
 export async function readStack(shell: Shell, stack: string, endpoint?: string) {
-  const { readStackResources } = await importOptional(
-    '@aws-sdk/client-cloudformation',
-    () => import('../operations/aws/stack-outputs.ts'),
+  const { readStackResources } = await import('../operations/aws/stack-outputs.ts').catch(
+    explainMissingClients,
   );
   const { resources, alternatives } = await readStackResources(
     stack,

@@ -1,4 +1,4 @@
-// This file imports an optional SDK client, so load it with `importOptional`.
+// This file imports an optional SDK client, so load it with `import(…).catch(explainMissingClients)`.
 
 import {
   type AlarmHistoryItem,

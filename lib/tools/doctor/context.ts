@@ -1,6 +1,6 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { SQSClient } from '@aws-sdk/client-sqs';
-import { type ClientConfig, importOptional } from '../../aws/clients.ts';
+import type { ClientConfig } from '../../aws/clients.ts';
 import { S3Bucket } from '../../aws/s3/s3-bucket.ts';
 import {
   type DoctorSettings,
@@ -12,6 +12,7 @@ import {
 } from '../../aws/settings.ts';
 import { type QueueAttributes, readQueueAttributes } from '../../aws/sqs/queues.ts';
 import { loadNames } from '../../aws/stored-names.ts';
+import { explainMissingClients } from '../optional-clients.ts';
 import { explainAccessError } from './access-errors.ts';
 import type { Resource } from './finding.ts';
 
@@ -59,11 +60,10 @@ export async function createDoctorContext(
   };
 }
 
-export const importSns = () =>
-  importOptional('@aws-sdk/client-sns', () => import('@aws-sdk/client-sns'));
+export const importSns = () => import('@aws-sdk/client-sns').catch(explainMissingClients);
 
 export const importEventBridge = () =>
-  importOptional('@aws-sdk/client-eventbridge', () => import('@aws-sdk/client-eventbridge'));
+  import('@aws-sdk/client-eventbridge').catch(explainMissingClients);
 
 /** Several names can stand for the same resource, which is then checked only once. */
 export function groupById(ids: NameMap): readonly Omit<Resource, 'kind'>[] {

@@ -1,8 +1,9 @@
-import { createClientConfig, importOptional } from '../../aws/clients.ts';
+import { createClientConfig } from '../../aws/clients.ts';
 import type { Emulator } from '../../aws/emulators.ts';
 import type { DoctorSettings, MonitoringSettings } from '../../aws/settings.ts';
 import { containerMapping, durations } from '../../core/resources/resources.ts';
 import { formatDuration } from '../../core/time.ts';
+import { explainMissingClients } from '../optional-clients.ts';
 import { type ClockReading, DiagnosticHttpHandler } from './access-errors.ts';
 import { checkBucket } from './check-bucket.ts';
 import { checkTables } from './check-tables.ts';
@@ -65,17 +66,14 @@ export async function runDoctor(settings: DoctorSettings = {}): Promise<DoctorRe
 /** Lambda's SDK client is optional, so this check is loaded only if there are mappings. */
 async function loadAndCheckMappings(context: DoctorContext): Promise<readonly Finding[]> {
   if (Object.keys(context.mappings).length === 0) return [];
-  const load = () => import('./check-mappings.ts');
-  return (await importOptional('@aws-sdk/client-lambda', load)).checkMappings(context);
+  const { checkMappings } = await import('./check-mappings.ts').catch(explainMissingClients);
+  return checkMappings(context);
 }
 
 async function loadAndCheckAlarms(context: DoctorContext, monitoring?: MonitoringSettings) {
   if (monitoring?.alarms === undefined) return [];
-  const load = () => import('./check-alarms.ts');
-  return (await importOptional('@aws-sdk/client-cloudwatch', load)).checkAlarms(
-    context,
-    monitoring,
-  );
+  const { checkAlarms } = await import('./check-alarms.ts').catch(explainMissingClients);
+  return checkAlarms(context, monitoring);
 }
 
 /** Checks that the skew between this machine's clock and AWS's is within the limit that leases allow for. */

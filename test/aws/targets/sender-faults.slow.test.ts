@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { importOptional } from '../../../lib/aws/clients.ts';
+import { explainImportError } from '../../../lib/aws/clients.ts';
 import { onAws } from '../../../lib/aws/index.ts';
 import type { GroupId } from '../../../lib/core/ids.ts';
 import type { OutgoingMessage } from '../../../lib/core/ports/sender.ts';
@@ -393,7 +393,7 @@ describe('importing an optional package', () => {
   it('fails with the name of the package if it is not installed', async () => {
     const name: string = '@aws-sdk/client-of-nothing';
 
-    const loading = importOptional(name, () => import(name));
+    const loading = import(name).catch((error) => explainImportError(error, [name]));
 
     await expect(loading).rejects.toMatchObject({
       code: 'package-missing',
@@ -401,9 +401,9 @@ describe('importing an optional package', () => {
     });
   });
 
-  it('passes on an error that the package throws', async () => {
+  it('passes on an error that the package throws', () => {
     const own = new Error('broken inside');
 
-    await expect(importOptional('own', () => Promise.reject(own))).rejects.toBe(own);
+    expect(() => explainImportError(own, ['own'])).toThrow(own);
   });
 });

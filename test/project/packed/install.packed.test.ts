@@ -96,6 +96,14 @@ describe('the package in an empty project', () => {
       expect(await project.run('npx', 'lanekeeper')).toMatch(/^ +doctor +Check/m);
     });
 
+    it('names all clients that a command lacks in one install line', async () => {
+      await expect(
+        project.shell('npx lanekeeper doctor --stack shop --endpoint http://127.0.0.1:1'),
+      ).rejects.toThrow(
+        /npm install \S+cloudformation \S+cloudwatch \S+eventbridge \S+lambda \S+sns/,
+      );
+    });
+
     it('names all packages that dev lacks for an emulator', async () => {
       project.writeFile('lanekeeper.config.ts', '');
 

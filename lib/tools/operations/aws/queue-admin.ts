@@ -6,7 +6,7 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import type { SQSRecord } from 'aws-lambda';
-import { type Connection, createClientConfig, importOptional } from '../../../aws/clients.ts';
+import { type Connection, createClientConfig } from '../../../aws/clients.ts';
 import { getErrorName } from '../../../aws/errors.ts';
 import { findDeadLetterArn, readQueueAttributes } from '../../../aws/sqs/queues.ts';
 import { toSqsRecord } from '../../../aws/sqs/receiver.ts';
@@ -18,6 +18,7 @@ import {
   type QueueAdmin,
   type QueueDescription,
 } from '../../../core/ports/queue-admin.ts';
+import { explainMissingClients } from '../../optional-clients.ts';
 
 const maxBatchSize = 10;
 
@@ -117,10 +118,7 @@ export class SqsQueueAdmin implements QueueAdmin {
   }
 
   async #loadLambda() {
-    const sdk = await importOptional(
-      '@aws-sdk/client-lambda',
-      () => import('@aws-sdk/client-lambda'),
-    );
+    const sdk = await import('@aws-sdk/client-lambda').catch(explainMissingClients);
     this.#lambda ??= new sdk.LambdaClient(createClientConfig(this.#connection));
     return { sdk, client: this.#lambda };
   }
