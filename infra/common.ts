@@ -57,6 +57,7 @@ export function createFunction(
       // Lambda provides the SDK's clients, but not @smithy/*.
       externalModules: ['@aws-sdk/*'],
       minify: true,
+      keepNames: true,
       sourceMap: true,
     },
     ...props,

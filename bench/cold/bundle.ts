@@ -16,6 +16,7 @@ export async function createBundle(code: string, path: string): Promise<Bundle> 
     outfile: path,
     bundle: true,
     minify: true,
+    keepNames: true,
     sourcemap: true,
     sourcesContent: false,
     format: 'esm',

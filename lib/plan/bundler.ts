@@ -28,6 +28,8 @@ export function createBundler(file: string, imports: ImportOptions): Bundle {
     bundle: true,
     platform: 'node',
     format: 'esm',
+    // Even without `minify`, esbuild renames a class if another file has one of the same name.
+    keepNames: true,
     mainFields: ['module', 'main'],
     // In this repository, the package's name must lead to its sources.
     ...(isSource && { conditions: ['lanekeeper-source', 'module'] }),

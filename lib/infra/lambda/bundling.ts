@@ -18,6 +18,8 @@ export function resolveBundling(
   const { format = nodejs.OutputFormat.ESM, banner = '' } = bundling;
   return {
     minify: true,
+    // Code may rely on the name of a class. TypeORM, for example, derives a table's name from it.
+    keepNames: true,
     sourceMap: true,
     // Stack traces need only files and lines. The sources would be over half of a worker's zip file.
     sourcesContent: false,

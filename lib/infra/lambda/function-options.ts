@@ -24,7 +24,7 @@ export interface FunctionOptions
   > {
   /** Added to the variables that `onAws` reads, whose names are reserved. @default none */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Overrides single options of the bundler. @default one minified ES module with a source map */
+  /** Overrides single options of the bundler. @default one minified ES module with `keepNames` and a source map */
   readonly bundling?: nodejs.BundlingOptions;
   /** Its subnets need a route to the AWS services that the function calls. @default none */
   readonly vpc?: ec2.IVpc | ec2.Vpc;

@@ -85,6 +85,12 @@ describe('a function’s bundle', () => {
     expect(imported.filter((name) => !name.startsWith('@aws-sdk/'))).toEqual([]);
   });
 
+  it('keeps the names of classes', () => {
+    const file = bundle('test/infra/uses-class-names.ts', {});
+
+    expect(execFileSync(process.execPath, [file], { encoding: 'utf8' })).toBe('Invoice OutOfStock');
+  });
+
   it('contains the AWS SDK on request', () => {
     const file = bundle(getBuiltInEntry('relay'), {
       esbuildArgs,

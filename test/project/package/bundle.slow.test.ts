@@ -89,11 +89,12 @@ describe('the bundle', () => {
   it.each([
     ['without a backoff', exportFifoHandler, []],
     ['with a backoff', exportFifoHandler + exportBackoff, ['dynamic-import @aws-sdk/client-sqs']],
-  ])('of a fifoHandler %s is at most 42 kB as CDK builds it', async (_, code, expected) => {
+  ])('of a fifoHandler %s is at most 46 kB as CDK builds it', async (_, code, expected) => {
     const { metafile } = await esbuild({
       stdin: { contents: code, resolveDir: process.cwd() },
       bundle: true,
       minify: true,
+      keepNames: true,
       format: 'esm',
       platform: 'node',
       conditions: ['lanekeeper-source', 'module'],
@@ -104,11 +105,34 @@ describe('the bundle', () => {
     const [output] = Object.values(metafile.outputs);
     const imports = output?.imports.map(({ kind, path }) => `${kind} ${path}`);
 
-    expect(output?.bytes).toBeLessThanOrEqual(42_000);
+    expect(output?.bytes).toBeLessThanOrEqual(46_000);
     expect([...new Set(imports)]).toEqual(expected);
     expect(Object.keys(output?.inputs ?? {}).join()).not.toMatch(
       /jobs|tables|queues\/|node_modules/,
     );
+  });
+
+  it('of a caller builds although the optional SDK clients are not installed', async () => {
+    const building = esbuild({
+      stdin: {
+        contents:
+          "export { createJobs } from 'lanekeeper'; export { onAws } from 'lanekeeper/aws';",
+        resolveDir: process.cwd(),
+      },
+      bundle: true,
+      platform: 'node',
+      conditions: ['lanekeeper-source', 'module'],
+      external: ['client-dynamodb', 'client-s3', 'client-sqs', 's3-request-presigner'].map(
+        (name) => `@aws-sdk/${name}`,
+      ),
+      alias: {
+        '@aws-sdk/client-sns': 'not-installed',
+        '@aws-sdk/client-eventbridge': 'not-installed',
+      },
+      write: false,
+    });
+
+    await expect(building).resolves.toMatchObject({ errors: [], warnings: [] });
   });
 
   it('of a stream handler contains no code that needs a backend', async () => {
