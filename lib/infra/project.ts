@@ -1,4 +1,4 @@
-import type { aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
+import { type aws_lambda_nodejs as nodejs, Token } from 'aws-cdk-lib';
 import type { ImportOptions } from '../plan/bundler.ts';
 import type { Project } from '../plan/config/project.ts';
 import { readProject } from '../plan/config/read-project.ts';
@@ -14,7 +14,11 @@ export function readConstructProject(props: LanekeeperProps): Project {
     (options) => options?.bundling ?? [],
   );
   const imports = toImportOptions(bundlings);
-  return readProject(config, { environment: functionDefaults.environment, imports });
+  const { environment = {} } = functionDefaults;
+  const tokenVariables = Object.keys(environment).filter((name) =>
+    Token.isUnresolved(environment[name]),
+  );
+  return readProject(config, { environment, tokenVariables, imports });
 }
 
 /** The config imports the code of all functions, so it needs the loaders and external packages of each. */

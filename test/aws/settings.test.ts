@@ -68,3 +68,15 @@ it('a client needs its variables only at its first call, so that a test can impo
     /LANEKEEPER_TABLES is not set.* load \.lanekeeper\/dev\.env/,
   );
 });
+
+it.each([
+  ['a function of your own', ''],
+  ['a QueueFunction', '{}'],
+])('%s that uses a job without the grant is told to call grantSubmit', async (_, tables) => {
+  vi.stubEnv('LANEKEEPER_TABLES', tables);
+  const job = defineJob({ name: 'greet', input: z.null(), async run() {} });
+
+  await expect(createJobs(onAws()).submit(job, { key: 'a', input: null })).rejects.toThrow(
+    'grantSubmit',
+  );
+});

@@ -8,6 +8,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { Queue } from 'aws-cdk-lib/aws-sqs';
 import { buildSync } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Lanekeeper } from '../../lib/infra/index.ts';
@@ -130,6 +131,27 @@ describe('the code of a config', () => {
     });
 
     expect(lanekeeper.queue('pay').fifo).toBe(true);
+  });
+
+  it('is told which variables are CDK tokens if it checks them too early', () => {
+    const code = 'v.parse(v.pipe(v.string(), v.url()), process.env.QUEUE_URL);';
+    const config = writeProject({ 'pay.ts': jobFile('pay', '', code), ...configFile(['pay']) });
+    const stack = createStack();
+    const environment = { STAGE: 'test', QUEUE_URL: new Queue(stack, 'Queue').queueUrl };
+
+    expect(
+      () => new Lanekeeper(stack, 'Jobs', { config, functionDefaults: { environment } }),
+    ).toThrow(/Invalid URL.*CDK tokens[^:]+: QUEUE_URL\. Check them on first use/s);
+  });
+
+  it('keeps the name of a class that refers to itself', () => {
+    const code = 'class invoice { static create = () => new invoice(); }';
+    const config = writeProject({
+      'pay.ts': jobFile('pay', '...{ name: invoice.name }', code),
+      ...configFile(['pay']),
+    });
+
+    expect(readProject(config).jobs).toMatchObject([{ name: 'invoice' }]);
   });
 
   it('may have syntax that Node does not run', () => {

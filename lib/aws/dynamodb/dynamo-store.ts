@@ -26,6 +26,7 @@ import {
   type Write,
 } from '../../core/ports/store.ts';
 import { checkKey, formatKeyTypes, type PrimaryKey } from '../../core/ports/table.ts';
+import { tables } from '../../core/resources/resources.ts';
 import { bindToInvocation, type HasMiddleware, wrapEachRequest } from '../clients.ts';
 import { findContention, getErrorName, isUnconfirmed, markErrorsAsOwn } from '../errors.ts';
 import type { NameMap } from '../settings.ts';
@@ -61,10 +62,14 @@ export class DynamoStore implements Store {
   resolveTableName(table: string): string {
     const name = this.#tables[table];
     if (name !== undefined) return name;
-    const known = Object.keys(this.#tables).join(', ');
+    const known = Object.keys(this.#tables).join(', ') || 'none';
+    const advice =
+      table === tables.jobs
+        ? 'In your stack, pass the function to grantSubmit, or add the job to the uses of its definition'
+        : "Add it to the function's tables";
     throw unavailable(
       'table-unknown',
-      `this function has no table "${table}", only: ${known}. Add it to the function's tables, and deploy again`,
+      `this function has no table "${table}" (it has: ${known}). ${advice}, and deploy again`,
     );
   }
 

@@ -38,12 +38,16 @@ interface Report {
 type Environment = Readonly<Record<string, string>>;
 
 /** @throws Failure `config-invalid` */
-export function inspectConfig(source: ConfigSource, environment: Environment): Inspection {
+export function inspectConfig(
+  source: ConfigSource,
+  environment: Environment,
+  tokenVariables: readonly string[],
+): Inspection {
   const { file } = source;
   const imports = listImports(source);
   const modules = [...imports.keys()];
   const { inspection, thrown } = runScript(source, formatScript(source, modules), environment);
-  if (thrown !== undefined) throw loadFailure(file, modules, thrown);
+  if (thrown !== undefined) throw loadFailure(file, modules, thrown, tokenVariables);
 
   // Files that import each other run in an order that depends on which of them is imported first. The entry of a
   // function imports the file of its definition first, so it can fail although the config has loaded.
@@ -147,15 +151,22 @@ function formatPrelude(report: string): string {
     }));`;
 }
 
-function loadFailure(file: string, modules: readonly string[], error: ThrownError): Failure {
+function loadFailure(
+  file: string,
+  modules: readonly string[],
+  error: ThrownError,
+  tokenVariables: readonly string[] = [],
+): Failure {
   const advice =
-    'This code runs when it is imported, which also happens at synthesis, with only the variables that all functions share. Create clients and read files on first use, or add the variable to those of all functions';
+    'This code runs when it is imported, which also happens at synthesis, with only the variables that all functions share. Create clients and read files on first use, or add a missing variable to those of all functions';
+  const tokenAdvice = `These variables are CDK tokens, which get their values only in the deployment: ${tokenVariables.join(', ')}. Check them on first use. Or give them a made-up value in functionDefaults, and the real one under each name in functions`;
   const place = formatThrowingLine(error.stack, [file, ...modules]);
   // A Failure that no line of the project has thrown comes from the checks of a config that did load.
   const isRefused = error.isFailure && place.length === 0;
   const lines = [
     `${file}${isRefused ? '' : " can't be loaded"}: ${error.message}`,
     ...place,
+    ...(isRefused || tokenVariables.length === 0 ? [] : [tokenAdvice]),
     ...(error.isFailure ? [] : [advice]),
   ];
   return fatal('config-invalid', lines.join('\n'));

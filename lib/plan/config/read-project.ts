@@ -9,6 +9,8 @@ import type { Project } from './project.ts';
 export interface ReadSettings {
   /** The only variables that the config's code sees. Pass those that all functions get. @default none */
   readonly environment?: Readonly<Record<string, string>> | undefined;
+  /** The names of the variables whose values are CDK tokens. An error names them. @default none */
+  readonly tokenVariables?: readonly string[];
   /** Pass the options of the functions' own bundles. @default those of esbuild */
   readonly imports?: ImportOptions;
 }
@@ -19,7 +21,7 @@ export interface ReadSettings {
  * @throws Failure `config-missing`, `config-invalid` or `package-missing`. Each names the file and the way out
  */
 export function readProject(path: string, settings: ReadSettings = {}): Project {
-  const { environment = {}, imports = {} } = settings;
+  const { environment = {}, tokenVariables = [], imports = {} } = settings;
   if (!existsSync(path))
     throw fatal(
       'config-missing',
@@ -32,6 +34,6 @@ export function readProject(path: string, settings: ReadSettings = {}): Project 
   mkdirSync(folder, { recursive: true });
   if (!existsSync(join(folder, '.gitignore'))) writeFileSync(join(folder, '.gitignore'), '*\n');
 
-  const inspection = inspectConfig(source, environment);
+  const inspection = inspectConfig(source, environment, tokenVariables);
   return { ...inspection.description, file, ...writeEntries(source, inspection) };
 }
