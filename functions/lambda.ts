@@ -16,9 +16,10 @@ import {
 export const log = new Logger({ serviceName: 'shop', jsonReplacerFn: correlationReplacer });
 const metrics = new Metrics({ serviceName: 'shop', namespace: 'lanekeeper-shop' });
 
-export const aws = onAws({
-  observe: combineObservers(tracingObserver(), logObserver(log), metricsObserver(metrics)),
-});
+const observe = combineObservers(tracingObserver(), logObserver(log), metricsObserver(metrics));
+
+// `lanekeeper dev` prints each result itself, and the lines of JSON would bury them.
+export const aws = onAws(process.env['LANEKEEPER_DEV'] ? {} : { observe });
 
 /** The config's `wrap`. The generated entry of each job and consumer calls it. */
 export default function wrap(definition: Definition) {

@@ -4,8 +4,10 @@ import { type Failure, fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { environmentVariables } from '../core/resources/resources.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
+import { consoleObserver } from '../core/telemetry/log-lines.ts';
 import { createHandlerOn } from '../queues/create-handler.ts';
 import type { Definition } from '../queues/definition.ts';
+import { findLocalCreator } from '../queues/wrap.ts';
 import { onAws } from './on-aws.ts';
 
 /**
@@ -14,7 +16,7 @@ import { onAws } from './on-aws.ts';
  * `Lanekeeper` and `lanekeeper build` generate an entry file that calls it. Call it yourself in a file of your own, for
  * example to add middy.
  *
- * @param backend - by default `onAws()`
+ * @param backend - by default `onAws()`. If `startLocal` or `dev` runs your `wrap`, only its observer is used
  * @throws Failure `definition-invalid` for anything but a definition, `setting-missing` or `table-unknown` if a
  * resource is not configured, and `settings-conflict` if the definition doesn't fit its function and queue. If the
  * function was deployed for another definition, each invocation fails with `entry-wrong`
@@ -28,6 +30,11 @@ export function createHandler(
   ...rest: unknown[]
 ): SqsHandler {
   checkNoMoreArguments('createHandler', rest);
+  const createLocalHandler = findLocalCreator();
+  // `startLocal` and `dev` show failures in their own way, so they leave out the default log lines.
+  if (createLocalHandler)
+    return createLocalHandler(backend.observe === consoleObserver ? undefined : backend.observe);
+
   const handler = createHandlerOn(definition, backend);
   const mistake = findWrongEntry(definition);
   if (mistake === undefined) return handler;

@@ -1,13 +1,15 @@
 import type { SQSEvent } from 'aws-lambda';
+import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { assertNever } from '../core/assert-never.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { type Job, wrapRun } from '../jobs/define/define-job.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
-import { findDefinition } from '../plan/config/describe-config.ts';
+import { findDefinition, isWrapped } from '../plan/config/describe-config.ts';
 import type { WorkerQueue } from '../plan/topology.ts';
 import type { PostgresDefinition } from '../postgres/create-postgres.ts';
 import { postgresRelayHandler } from '../postgres/relay.ts';
 import { createHandlerOn } from '../queues/create-handler.ts';
+import { wrapLocally } from '../queues/wrap.ts';
 import type { SharedParts } from './assemble.ts';
 import type { CreateHandler } from './compute/lambda-function.ts';
 import type { FaultGate } from './faults/fault-gate.ts';
@@ -15,9 +17,22 @@ import { recordSteps } from './recorder.ts';
 
 /** Returns the function with which each worker of a queue creates its handler. */
 export function chooseHandler(shared: SharedParts, queue: WorkerQueue): CreateHandler<SQSEvent> {
-  const { settings, topology } = shared;
+  const { settings } = shared;
   const plainHandler = new Map(Object.entries(settings.handlers ?? {})).get(queue.localName);
   if (plainHandler !== undefined) return () => plainHandler;
+  const create = chooseUnwrappedHandler(shared, queue);
+  const { wrap } = settings;
+  if (typeof wrap !== 'function' || !isWrapped(settings, queue)) return create;
+  const definition = findDefinition(settings, queue);
+  return (backend, gate) =>
+    wrapLocally(wrap, definition, backend, (observed) => create(observed, gate));
+}
+
+function chooseUnwrappedHandler(
+  shared: SharedParts,
+  queue: WorkerQueue,
+): (backend: Backend, gate: FaultGate) => SqsHandler {
+  const { settings, topology } = shared;
   switch (queue.kind) {
     case 'job': {
       const jobs = settings.jobs?.filter(({ name }) => queue.jobs.includes(name)) ?? [];

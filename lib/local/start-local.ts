@@ -21,6 +21,7 @@ import { isJobRow, type JobRow, parseJobRow } from '../jobs/row/job-row.ts';
 import { type Config, configNames } from '../plan/config/config.ts';
 import { requireOwnDatabase } from '../postgres/database.ts';
 import type { Consumer, Queue } from '../queues/definition.ts';
+import type { Wrap } from '../queues/wrap.ts';
 import { assembleParts, type LocalParts, type QueueWorker } from './assemble.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';
 import { findScheduleDueTime, startRules } from './compute/rules.ts';
@@ -33,8 +34,15 @@ import { createTestClock } from './time/test-clock.ts';
 import { TimeDriver } from './time/time-driver.ts';
 import { VirtualClock } from './time/virtual-clock.ts';
 
-/** Options of {@link startLocal}: a config, and how it runs. `wrap` and `entries` have no effect here. */
-export interface LocalSettings<Queues extends string, ClockKind> extends Config {
+/** Options of {@link startLocal}: a config, and how it runs. It loads no files, not even those of `entries`. */
+export interface LocalSettings<Queues extends string, ClockKind> extends Omit<Config, 'wrap'> {
+  /**
+   * The default export of the config's `wrap` file, to run your middleware and your observer. Import it, and write
+   * `startLocal({ ...config, wrap })`. The file's path alone has no effect, because your test runner must load the file.
+   *
+   * @default the handlers run without middleware
+   */
+  readonly wrap?: Wrap | string;
   /**
    * Handlers that have no definition, such as those of `fifoHandler`, by the name of their queue. A name that ends in
    * `.fifo` creates a FIFO queue.

@@ -146,7 +146,12 @@ function writeEntry({ folder }: ConfigSource, name: string, lines: readonly stri
   return entry;
 }
 
-function findFile(source: ConfigSource, setting: string, path: string): string {
+/** Returns the real path of a file that the config names. @throws Failure `config-invalid` */
+export function findFile(
+  source: Pick<ConfigSource, 'file'>,
+  setting: string,
+  path: string,
+): string {
   const file = resolve(dirname(source.file), path);
   if (existsSync(file)) return realpathSync(file);
   throw sourceFailure(
@@ -169,6 +174,6 @@ function requireHandler(source: ConfigSource, { kind, name }: WorkerDescription,
   );
 }
 
-function sourceFailure({ file }: ConfigSource, message: string): Failure {
+function sourceFailure({ file }: Pick<ConfigSource, 'file'>, message: string): Failure {
   return fatal('config-invalid', `${file}: ${message}`);
 }

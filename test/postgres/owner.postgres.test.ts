@@ -43,11 +43,12 @@ it("gives a second stack, dev and startLocal none of the owner's messages, and s
 
   await branch.runRelay();
   await expect(startLocal({ postgres: branch.postgres })).rejects.toThrow(sentence);
-  const dev = await project.start(['dev', '--workers', '1', '--no-watch']).result;
+  const dev = await project.start(['dev', '--workers', '1']).result;
   await staging.runRelay();
 
   expect(dev.code).toBe(1);
-  expect(dev.stdout + dev.stderr).toMatch(sentence);
+  expect(dev.stderr).toMatch(sentence);
+  expect(dev.stdout).not.toContain("can't be loaded");
   expect([staging.arrived, branch.arrived]).toEqual([texts, []]);
   // Without `outbox-measured`, the alarm of the second stack fires.
   expect(new Set(branch.events.map(({ kind }) => kind))).toEqual(new Set(['outbox-relay-failed']));

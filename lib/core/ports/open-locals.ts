@@ -8,7 +8,7 @@ export interface OpenLocal {
 }
 
 /**
- * Returns the open environments, oldest first. This list is the library's only global state.
+ * Returns the open environments, oldest first.
  *
  * It is on `globalThis`, because a test may load the ES modules while its app loads the CommonJS build.
  */

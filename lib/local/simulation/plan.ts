@@ -2,7 +2,7 @@ import { sha256 } from '../../core/ids.ts';
 import type { Random } from '../../core/ports/clock.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
-import type { Config } from '../../plan/config/config.ts';
+import type { Definitions } from '../../plan/config/config.ts';
 import type { PlannedQueue } from '../../plan/topology.ts';
 import type { LocalParts } from '../assemble.ts';
 import type { WrapBackend } from '../compute/sandbox.ts';
@@ -40,7 +40,7 @@ export interface Scenario<Action> {
   /** lanekeeper's own tests check its invariants with this. `count` adds to the counts of the run. @default none */
   readonly inspect?: ((parts: LocalParts, count: (name: string) => void) => Inspector) | undefined;
   /** Lets those tests see each call of a function, and `fail` the run if its role wouldn't allow it. @default none */
-  watchCalls?(config: Config, fail: (violation: string) => void): WrapBackend;
+  watchCalls?(config: Definitions, fail: (violation: string) => void): WrapBackend;
 }
 
 /** Watches the inside of one run. Each method describes a violation if it finds one, which fails the run. */

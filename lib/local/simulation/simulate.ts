@@ -12,8 +12,8 @@ import { runPlan, runSeed } from './run.ts';
 
 /** Options of {@link simulate}: a config, some options of `startLocal`, and the scenario. */
 export interface SimulateSettings
-  extends Config,
-    Pick<LocalSettings<string, 'manual'>, 'handlers' | 'runOn' | 'now'> {
+  extends Omit<Config, 'wrap'>,
+    Pick<LocalSettings<string, 'manual'>, 'wrap' | 'handlers' | 'runOn' | 'now'> {
   /** How many consecutive seeds to run. */
   readonly seeds: number;
   /** Set it to a failed seed, with `seeds: 1`, to repeat that run. @default 1 */

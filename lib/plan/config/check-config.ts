@@ -9,7 +9,7 @@ import { listSchedules } from '../../jobs/schedules/schedule.ts';
 import { isTable } from '../../jobs/tables/define-table.ts';
 import type { Usable } from '../../jobs/tables/uses.ts';
 import type { Consumer, Queue } from '../../queues/definition.ts';
-import type { Config } from './config.ts';
+import type { Definitions } from './config.ts';
 
 /** One entry of the config's lists. */
 export type Listed = Job | Queue | Consumer;
@@ -25,7 +25,7 @@ export type FormatName = (definition: Listed) => string;
  * @param format - by default as in `job "payout"`. The synthesis and `build` add the definition's file
  * @throws Failure `config-invalid`, `setting-invalid` or `schedule-invalid`
  */
-export function checkConfig(config: Config, format: FormatName = formatName): void {
+export function checkConfig(config: Definitions, format: FormatName = formatName): void {
   for (const [list, kind, factory] of lists) checkList(list, config[list] ?? [], kind, factory);
   const { jobs = [] } = config;
   const definitions = listDefinitions(config);
@@ -41,7 +41,7 @@ export function checkConfig(config: Config, format: FormatName = formatName): vo
   listSchedules(jobs);
 }
 
-export function listDefinitions({ jobs = [], queues = [], consumers = [] }: Config): Listed[] {
+export function listDefinitions({ jobs = [], queues = [], consumers = [] }: Definitions): Listed[] {
   return [...jobs, ...queues, ...consumers];
 }
 
@@ -162,7 +162,7 @@ function checkUsedJobs(definition: Listed, jobs: readonly Job[], format: FormatN
       );
 }
 
-function checkPostgresSetting(config: Config, format: FormatName): void {
+function checkPostgresSetting(config: Definitions, format: FormatName): void {
   const { postgres } = config;
   if (postgres !== undefined && postgres?.kind !== 'postgres')
     throw configFailure(`postgres must be the result of createPostgres, got ${typeof postgres}`);
@@ -178,7 +178,7 @@ function checkPostgresSetting(config: Config, format: FormatName): void {
 
 function checkUsedPostgres(
   definition: Listed,
-  postgres: Config['postgres'],
+  postgres: Definitions['postgres'],
   format: FormatName,
 ): void {
   const used = getUses(definition).find(({ kind }) => kind === 'postgres');

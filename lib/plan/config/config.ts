@@ -15,19 +15,23 @@ export interface Config {
   readonly postgres?: PostgresDefinition | undefined;
   /**
    * A file whose default export replaces `createHandler` for each job, queue and consumer, for example to add middy. The
-   * path is relative to the config. Only deployed functions load the file.
+   * path is relative to the config. Deployed functions and `lanekeeper dev` load the file. A test imports it, as in
+   * `startLocal({ ...config, wrap })`.
    *
    * @default none
    */
   readonly wrap?: string;
   /**
    * Your own entry files, by the name of their job, queue or consumer. Each exports a `handler`, and replaces the
-   * generated file. The paths are relative to the config.
+   * generated file. The paths are relative to the config. Only deployed functions load these files.
    *
    * @default none
    */
   readonly entries?: Readonly<Record<string, string>>;
 }
+
+/** What a config has in common with the settings of `startLocal`, whose `wrap` is a function. */
+export type Definitions = Omit<Config, 'wrap'>;
 
 export const configNames: SettingNames<Config> = {
   jobs: true,

@@ -18,7 +18,7 @@ import {
   listDefinitions,
   listTables,
 } from './check-config.ts';
-import { type Config, defineConfig } from './config.ts';
+import { type Config, type Definitions, defineConfig } from './config.ts';
 import type { ConfigDescription, PostgresDescription, WorkerDescription } from './project.ts';
 
 export interface Inspection {
@@ -78,7 +78,7 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
 }
 
 /** Checks nothing, because a test may start an empty config, or one with stand-ins. */
-export function describeDefinitions(config: Config): ConfigDescription {
+export function describeDefinitions(config: Definitions): ConfigDescription {
   const { jobs = [], queues = [], consumers = [] } = config;
   const handlers = [...queues, ...consumers];
   const managed = consumers.flatMap(({ managedTables }) => managedTables.map(({ name }) => name));
@@ -126,7 +126,7 @@ function createCatalogJobs(jobs: readonly Job[]): readonly CatalogJob[] {
   });
 }
 
-function describePostgres({ postgres, queues = [] }: Config): PostgresDescription | undefined {
+function describePostgres({ postgres, queues = [] }: Definitions): PostgresDescription | undefined {
   if (postgres === undefined) return undefined;
   const { targets, interval, runOn } = postgres;
   const queueTargets = targets.filter((target) => queues.some(({ name }) => name === target));
@@ -184,10 +184,21 @@ function describeWorker(
 }
 
 /** Returns what `createHandler` needs for the queue of a job, a queue or a consumer. */
-export function findDefinition(config: Config, { kind, name, jobs }: PlannedQueue): Definition {
+export function findDefinition(
+  config: Definitions,
+  { kind, name, jobs }: PlannedQueue,
+): Definition {
   const { queues = [], consumers = [] } = config;
   const handler = [...queues, ...consumers].find(
     (each) => each.kind === kind && each.name === name,
   );
-  return handler ?? config.jobs?.filter((job) => jobs.includes(job.name)) ?? [];
+  const own = config.jobs?.filter((job) => jobs.includes(job.name)) ?? [];
+  // As in a generated entry, `wrap` gets a list only if several jobs share the queue.
+  const onlyJob = own.length === 1 ? own[0] : undefined;
+  return handler ?? onlyJob ?? own;
+}
+
+/** Whether `wrap` applies to the handler of a queue. It doesn't to the relay of `postgres`, or to a hand-written entry. */
+export function isWrapped({ entries = {} }: Definitions, { kind, name }: PlannedQueue): boolean {
+  return kind !== 'postgres' && !Object.hasOwn(entries, name);
 }

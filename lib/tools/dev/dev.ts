@@ -1,7 +1,7 @@
 import { once, setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import pLimit from 'p-limit';
-import { unavailable } from '../../core/failures/failure.ts';
+import { isFailure, unavailable } from '../../core/failures/failure.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
@@ -93,7 +93,8 @@ export class DevServer implements AsyncDisposable {
    * Starts watching before it loads the code, so an edit during the start causes a reload after it. If it watches
    * and the code is broken, it waits for an edit that mends it.
    *
-   * @throws Error if the config can't be loaded and `watch` is off, Failure if its resources can't be created
+   * @throws Error if the config can't be loaded and `watch` is off, Failure if its resources can't be created or
+   * its database belongs to a deployment
    */
   async start(): Promise<void> {
     const { config, watch, emit, signal } = this.#settings;
@@ -177,7 +178,8 @@ export class DevServer implements AsyncDisposable {
     this.#loadErrors.clear();
     const plan = await readPlan(this.#buildProcessSettings(services.environment)).catch(
       (error: unknown) => {
-        this.#hasLoadFailed = true;
+        // The address of a database is usually a variable, so it is no use to wait for an edit of the code.
+        this.#hasLoadFailed = !isFailure(error, 'postgres-owned');
         throw error;
       },
     );

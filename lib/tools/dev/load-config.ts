@@ -4,6 +4,8 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { fatal } from '../../core/failures/failure.ts';
 import { type Config, defineConfig } from '../../plan/config/config.ts';
+import { findFile } from '../../plan/entries.ts';
+import type { Wrap } from '../../queues/wrap.ts';
 
 const configFileNames: readonly string[] = ['ts', 'mts', 'js', 'mjs'].map(
   (extension) => `lanekeeper.config.${extension}`,
@@ -30,14 +32,37 @@ export function findConfigFile(path: string | undefined, cwd: string): string {
  * @throws Failure `config-invalid` or `setting-unknown`, or the error that the file throws
  */
 export async function loadConfig(file: URL): Promise<Config> {
-  const { default: exported } = await importFile(file);
-  // The default export of a file that was compiled to CommonJS is the object with all its exports.
-  const config: unknown = Object(exported).__esModule ? Object(exported).default : exported;
+  const config = await importDefault(file);
   if (typeof config === 'object' && config !== null) return defineConfig(config);
   throw fatal(
     'config-invalid',
     `${file.pathname} must export a config as its default: export default defineConfig({ jobs: [...] })`,
   );
+}
+
+/**
+ * Imports the function that the config names in `wrap`.
+ *
+ * @throws Failure `config-invalid`, or the error that the file throws
+ */
+export async function loadWrap(
+  configFile: string,
+  { wrap: path }: Config,
+): Promise<Wrap | undefined> {
+  if (!path) return undefined;
+  const file = findFile({ file: configFile }, 'wrap', path);
+  const wrap = await importDefault(pathToFileURL(file));
+  if (typeof wrap === 'function') return wrap as Wrap;
+  throw fatal(
+    'config-invalid',
+    `${file} must export a function as its default: export default (definition) => middy(createHandler(definition))`,
+  );
+}
+
+async function importDefault(file: URL): Promise<unknown> {
+  const { default: exported } = await importFile(file);
+  // The default export of a file that was compiled to CommonJS is the object with all its exports.
+  return Object(exported).__esModule ? Object(exported).default : exported;
 }
 
 async function importFile(file: URL): Promise<{ readonly default?: unknown }> {
@@ -64,9 +89,12 @@ function findTsx(file: URL): string | undefined {
   }
 }
 
-/** Node runs TypeScript only from 22.18 on, and not with enums, `import` in CommonJS, or paths without `.ts`. */
+/** Node runs TypeScript only from 22.18 on, and not with enums, decorators, `import` in CommonJS, or paths without `.ts`. */
 function mayNeedCompiler(error: Error): boolean {
   const codes =
     /^ERR_(UNKNOWN_FILE_EXTENSION|MODULE_NOT_FOUND|UNSUPPORTED_(DIR_IMPORT|TYPESCRIPT_SYNTAX))$/;
-  return codes.test(Reflect.get(error, 'code')) || error.message.includes('outside a module');
+  return (
+    codes.test(Reflect.get(error, 'code')) ||
+    /outside a module|Invalid or unexpected token/.test(error.message)
+  );
 }

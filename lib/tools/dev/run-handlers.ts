@@ -5,6 +5,7 @@ import { onAws } from '../../aws/on-aws.ts';
 import type { NameMap } from '../../aws/settings.ts';
 import type { QueueAddress } from '../../aws/sqs/queues.ts';
 import { onAbort } from '../../core/invocation/on-abort.ts';
+import type { Backend } from '../../core/ports/backend.ts';
 import type { Receiver } from '../../core/ports/receiver.ts';
 import type { Store } from '../../core/ports/store.ts';
 import { sqsMaximum } from '../../core/resources/queue-limits.ts';
@@ -12,14 +13,13 @@ import { targets } from '../../core/resources/resources.ts';
 import { add, seconds } from '../../core/time.ts';
 import { listSchedules } from '../../jobs/schedules/schedule.ts';
 import type { Config } from '../../plan/config/config.ts';
-import { findDefinition } from '../../plan/config/describe-config.ts';
+import { findDefinition, isWrapped } from '../../plan/config/describe-config.ts';
 import { hasWorker, type PlannedQueue, type Topology } from '../../plan/topology.ts';
-import { type Claim, requireOwnDatabase } from '../../postgres/database.ts';
 import { postgresRelayHandler } from '../../postgres/relay.ts';
 import { Waker } from '../../postgres/waker.ts';
 import { createHandlerOn } from '../../queues/create-handler.ts';
+import { type Wrap, wrapLocally } from '../../queues/wrap.ts';
 import { Worker, type WorkerQueue } from '../../worker/worker.ts';
-import { callDatabase } from '../operations/postgres.ts';
 import { runSchedule, runSchedules } from './built-in-functions.ts';
 import { formatThrown } from './error-text.ts';
 import type { DevEvent } from './events.ts';
@@ -29,6 +29,7 @@ import { workerTimes } from './worker-times.ts';
 
 interface HandlerSettings extends WorkerTask {
   readonly config: Config;
+  readonly wrap: Wrap | undefined;
   readonly plan: Topology;
   /** Starts the worker's shutdown. */
   readonly signal: AbortSignal;
@@ -38,12 +39,6 @@ interface HandlerSettings extends WorkerTask {
 /** Opens a project's queues, and returns the function that runs them in a {@link Worker} until it has shut down. */
 export async function prepareHandlers(settings: HandlerSettings): Promise<() => Promise<unknown>> {
   const { config, plan, resources, runsSchedules, signal, emit } = settings;
-  // A database that is down may come up later. The relay then asks for its owner in each read.
-  if (config.postgres)
-    await callDatabase<Claim>(config.postgres['~database'], 'claim').then(
-      requireOwnDatabase,
-      () => {},
-    );
   const openQueue = await chooseReceivers(settings.devUrl);
   const queues: WorkerQueue[] = [];
   for (const queue of plan.queues.filter(hasWorker)) {
@@ -95,14 +90,20 @@ function prepareHandler(
   queue: PlannedQueue,
   { deadLetters }: QueueAddress,
 ): Omit<WorkerQueue, 'receiver'> {
-  const { config } = settings;
+  const { config, wrap } = settings;
   const ownTargets = deadLetters === undefined ? {} : { [targets.deadLetters]: deadLetters };
   const { backend, reporter } = openBackend(settings, queue.name, ownTargets);
-  // This handler is not wrapped, because a line for each wake-up would only be in the way.
+  // The reporter leaves this handler alone, because a line for each wake-up would only be in the way.
   if (queue.kind === 'postgres' && config.postgres)
     return { handler: postgresRelayHandler(config.postgres, backend) };
+  const definition = findDefinition(config, queue);
+  const create = (observed: Backend) => createHandlerOn(definition, observed);
+  const handler =
+    wrap && isWrapped(config, queue)
+      ? wrapLocally(wrap, definition, backend, create)
+      : create(backend);
   return {
-    handler: reporter.wrap(createHandlerOn(findDefinition(config, queue), backend), queue.kind),
+    handler: reporter.wrap(handler, queue.kind),
     timeout: queue.kind === 'job' ? add(queue.timeout, seconds(5)) : queue.timeout,
   };
 }

@@ -6,12 +6,15 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { decode, encodeAnswer } from '../../aws/dev-client/encoding.ts';
+import { isFailure } from '../../core/failures/failure.ts';
 import { describeConfig } from '../../plan/config/describe-config.ts';
 import { createTopology } from '../../plan/topology.ts';
+import { type Claim, requireOwnDatabase } from '../../postgres/database.ts';
 import { createJobChecks } from '../operations/jobs/checks.ts';
+import { callDatabase } from '../operations/postgres.ts';
 import { formatThrown } from './error-text.ts';
 import type { DevEvent } from './events.ts';
-import { loadConfig } from './load-config.ts';
+import { loadConfig, loadWrap } from './load-config.ts';
 import type { ProjectCalls, ServerMessage, WorkerMessage } from './worker-process.ts';
 
 const [configFile = ''] = process.argv.slice(2);
@@ -27,7 +30,13 @@ process.on('disconnect', () => process.exit());
 module.enableCompileCache?.();
 exitWithParent();
 
-const run = await load().catch((error) => send({ kind: 'failed', reason: formatThrown(error) }));
+const run = await load().catch((error) =>
+  send(
+    isFailure(error, 'postgres-owned')
+      ? { kind: 'database-owned', reason: error.message }
+      : { kind: 'failed', reason: formatThrown(error) },
+  ),
+);
 if (run) {
   await run();
   // The project's code may hold connections open. The callback runs once all earlier messages are sent.
@@ -49,10 +58,22 @@ async function load() {
   reportImports();
   const config = await loadConfig(pathToFileURL(configFile));
   const plan = createTopology(describeConfig(config), { engine: true });
+  const wrap = await loadWrap(configFile, config);
   const emit = (event: DevEvent) => send({ kind: 'event', event });
-  const settings = { ...JSON.parse(task || '{}'), config, plan, signal: shutdown.signal, emit };
+  const settings = {
+    ...JSON.parse(task || '{}'),
+    config,
+    wrap,
+    plan,
+    signal: shutdown.signal,
+    emit,
+  };
   const runHandlers = await handlers?.prepareHandlers(settings);
   const database = config.postgres?.['~database'];
+  // The process that only reads the plan asks for the owner, so that no worker starts on a deployment's database.
+  // A database that is down may come up later. The relay then asks for its owner in each read.
+  if (database && task === '')
+    await callDatabase<Claim>(database, 'claim').then(requireOwnDatabase, () => {});
   answerChecks({
     ...createJobChecks(config.jobs ?? []),
     ...(database && { call: (name, request) => database.call(name, request) }),

@@ -43,6 +43,7 @@ export interface WorkerTask {
 export type WorkerMessage =
   | { readonly kind: 'ready'; readonly plan: Topology }
   | { readonly kind: 'failed'; readonly reason: string }
+  | { readonly kind: 'database-owned'; readonly reason: string }
   | { readonly kind: 'imported'; readonly file: string }
   | { readonly kind: 'event'; readonly event: DevEvent }
   | { readonly kind: 'checked'; readonly id: string; readonly answer: string };
@@ -66,7 +67,7 @@ const entryPoint = new URL(`worker-main${extname(import.meta.url)}`, import.meta
 /**
  * Reads the config in a new process, because this one would keep the old code in its module cache.
  *
- * @throws Error if the project's code can't be loaded, or not in time
+ * @throws Error if the project's code can't be loaded, or not in time. Failure `postgres-owned` for a deployment's database
  */
 export function readPlan(settings: ProcessSettings): Promise<Topology> {
   const { child, ready } = startProcess(settings);
@@ -192,6 +193,9 @@ function startProcess(settings: ProcessSettings, task?: WorkerTask) {
   const ready = new Promise<Topology>((resolve, reject) => {
     onMessage(child, 'ready', ({ plan }) => resolve(plan));
     onMessage(child, 'failed', ({ reason }) => reject(new Error(reason)));
+    onMessage(child, 'database-owned', ({ reason }) =>
+      reject(unavailable('postgres-owned', reason)),
+    );
     const cancelAlarm = systemClock.alarm(addDuration(systemClock.now(), loadTimeout), () =>
       reject(new Error(`the code did not load within ${formatDuration(loadTimeout)}`)),
     );

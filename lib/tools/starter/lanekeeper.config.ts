@@ -6,6 +6,6 @@ import { receipt } from './functions/receipt.ts';
 export default defineConfig({
   queues: [orders],
   jobs: [receipt],
-  // This file wraps the deployed handler of each queue and job. `npm test` and `dev` run without it.
+  // This file wraps the handler of each queue and job.
   wrap: 'functions/middleware.ts',
 });

@@ -115,6 +115,14 @@ const invalidSnippet: Snippet = {
   prefix: preamble,
 };
 
+/** The examples also import packages that this repository doesn't install, whose types are therefore not checked. */
+const foreignPackages: Snippet = {
+  file: 'nowhere.md',
+  line: 1,
+  code: "// foreign.d.ts\ndeclare module '@middy/secrets-manager'; declare module '@sentry/aws-serverless';",
+  prefix: '',
+};
+
 /** A block that starts like this quotes a part of a file, which is compiled where it is. */
 const quotation = /^\/\/ From (\S+)\n/;
 
@@ -131,7 +139,12 @@ it('a quotation is a part of its file', () => {
 
 describe('an example', () => {
   const wholeSnippets = pageSnippets.filter(({ code }) => !quotation.test(code));
-  const errors = typeCheck([...wholeSnippets, ...docstringSnippets, invalidSnippet]);
+  const errors = typeCheck([
+    ...wholeSnippets,
+    ...docstringSnippets,
+    foreignPackages,
+    invalidSnippet,
+  ]);
 
   it('in a page or a docstring compiles', () => {
     expect(errors.filter((error) => !error.startsWith('nowhere.md'))).toEqual([]);

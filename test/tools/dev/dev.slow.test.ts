@@ -1,8 +1,10 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
-import { type Project, startProject, waitUntil } from './project.ts';
+import { createFolder, type Project, startProject, waitUntil } from './project.ts';
 
 /** The tests submit with this definition. The code that runs is in `copyJobSource`. */
 const copyJob = defineJob({
@@ -317,4 +319,28 @@ describe('a config is rejected', () => {
   ])('if it %s', async (_, source, message) => {
     await expect(startProject(source)).rejects.toThrow(message);
   });
+});
+
+it('runs the middleware and the observer of wrap, and reloads its file', async () => {
+  const formatWrap = (secret: string) => `
+    import middy from '@middy/core';
+    import { createHandler, onAws } from 'lanekeeper/aws';
+    const backend = onAws({ observe: ({ kind }) => console.log('observed', kind) });
+    export default (definition) =>
+      middy(createHandler(definition, backend)).before(({ context }) => { context.secret = '${secret}'; });`;
+  const wrap = join(createFolder(), 'wrap.mjs');
+  writeFileSync(wrap, formatWrap('old'));
+  const handle = `async handle(_, { lambdaContext }) { log(lambdaContext.secret); throw permanent('refused', 'no'); }`;
+  await using project = await startProject(`
+    import { permanent } from 'lanekeeper';
+    export default { queues: [${queueSource('orders', handle)}], wrap: ${JSON.stringify(wrap)} };`);
+
+  writeFileSync(wrap, formatWrap('new'));
+  await project.server.reload([wrap]);
+  await project.send('orders.fifo', 'a');
+
+  await waitUntil(() =>
+    project.getEvents('output').some(({ line }) => line === 'observed message-dead-lettered'),
+  );
+  expect(project.readLog()).toEqual(['new']);
 });

@@ -1,11 +1,12 @@
 import { startLocal } from 'lanekeeper/local';
 import { expect, it } from 'vitest';
+import wrap from '../functions/middleware.ts';
 import { orders } from '../functions/orders.ts';
 import { receipt } from '../functions/receipt.ts';
 import config from '../lanekeeper.config.ts';
 
 it("writes a customer's receipts in order, although a worker crashes", async () => {
-  await using local = await startLocal(config);
+  await using local = await startLocal({ ...config, wrap });
   local.faults.crash({ at: 'complete', when: 'before' });
 
   await local.queue(orders).send({ id: 'o-1', customerId: 'c-1', cents: 500 }, { group: 'c-1' });

@@ -1,0 +1,62 @@
+// Runs the config's `wrap` in `startLocal` and in `dev`.
+//
+// That function is written for AWS, as in `middy(createHandler(definition, onAws({ observe })))`. But each local worker
+// has a backend of its own. So while `wrap` runs, `createHandler` passes its call on to that worker.
+
+import type { Context, SQSEvent } from 'aws-lambda';
+import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { fatal } from '../core/failures/failure.ts';
+import type { Handler } from '../core/invocation/handler.ts';
+import { type Backend, type Observer, overrideBackend } from '../core/ports/backend.ts';
+import { combineObservers } from '../core/telemetry/compose.ts';
+import type { Definition } from './definition.ts';
+
+/** The default export of the config's `wrap` file. It calls `createHandler`, and returns a Lambda handler. */
+export type Wrap = (
+  definition: Definition,
+) => (event: SQSEvent, context: Context, ...noCallback: never[]) => unknown;
+
+/** @param observe - the observer that the user has given to `onAws` */
+type CreateLocalHandler = (observe: Observer | undefined) => SqsHandler;
+
+/** It is a field of `globalThis`, because `wrap` may load another copy of lanekeeper, such as the CommonJS build. */
+const creatorField = Symbol.for('lanekeeper.createLocalHandler');
+
+/**
+ * Creates a handler inside the user's middleware. It reports both to the user's observer and to that of `backend`.
+ *
+ * @throws Failure `config-invalid`, or the error that `wrap` throws
+ */
+export function wrapLocally(
+  wrap: Wrap,
+  definition: Definition,
+  backend: Backend,
+  create: (backend: Backend) => SqsHandler,
+): Handler<SQSEvent, unknown> {
+  let isCreated = false;
+  const createLocalHandler: CreateLocalHandler = (own) => {
+    isCreated = true;
+    const observe = own ? combineObservers(own, backend.observe) : backend.observe;
+    return create(overrideBackend(backend, { observe }));
+  };
+  Reflect.set(globalThis, creatorField, createLocalHandler);
+  try {
+    const handler = wrap(definition);
+    if (isCreated && typeof handler === 'function')
+      return async (event, context) => handler(event, context);
+    const problem = isCreated
+      ? `returned ${String(handler)} instead of a handler`
+      : 'returned without calling createHandler';
+    throw fatal(
+      'config-invalid',
+      `wrap ${problem}. Write it as (definition) => middy(createHandler(definition)), and do what is async in middleware`,
+    );
+  } finally {
+    Reflect.deleteProperty(globalThis, creatorField);
+  }
+}
+
+/** Returns `undefined` unless {@link wrapLocally} is running. */
+export function findLocalCreator(): CreateLocalHandler | undefined {
+  return Reflect.get(globalThis, creatorField);
+}

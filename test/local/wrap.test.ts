@@ -1,0 +1,105 @@
+import middy from '@middy/core';
+import type { Context } from 'aws-lambda';
+import { describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
+import { createHandler, onAws } from '../../lib/aws/index.ts';
+import { type Definition, defineConsumer, defineJob, defineQueue } from '../../lib/index.ts';
+import { simulate, startLocal } from '../../lib/local/index.ts';
+
+const addSecret = (definition: Definition) =>
+  middy(createHandler(definition)).before(({ context }) => {
+    Object.assign(context, { secret: 'key-1' });
+  });
+
+const readSecret = ({ lambdaContext }: { lambdaContext: Context }): string =>
+  Object(lambdaContext).secret;
+
+const render = defineJob({ name: 'render', input: z.null(), run: async (job) => readSecret(job) });
+const request = { key: 'a', input: null };
+
+describe('a test with wrap', () => {
+  it.each(['lambda', 'container'] as const)(
+    'gives a secret of middleware to queues, jobs and consumers, also after a crash, on %s',
+    async (runOn) => {
+      const secrets: string[] = [];
+      const edits = defineQueue({
+        name: 'edits',
+        schema: z.null(),
+        handle: async (_, context) => void secrets.push(readSecret(context)),
+      });
+      const index = defineConsumer({
+        name: 'index',
+        events: render,
+        handle: async (_, context) => void secrets.push(readSecret(context)),
+      });
+      await using local = await startLocal({
+        jobs: [render],
+        queues: [edits],
+        consumers: [index],
+        wrap: addSecret,
+        runOn,
+      });
+      local.faults.crash({ at: 'handle', when: 'after', functionName: 'job-render' });
+
+      await local.queue(edits).send(null, { group: 'a' });
+      await local.jobs.submit(render, request);
+      await local.runUntilIdle();
+
+      expect(local.triggeredFaults()).toHaveLength(1);
+      expect(await local.jobs.get(render, 'a')).toMatchObject({ output: 'key-1' });
+      expect(secrets).toEqual(['key-1', 'key-1']);
+    },
+  );
+
+  it('reports to the observer of onAws, and still records the telemetry', async () => {
+    const observe = vi.fn();
+    const backend = onAws({ observe });
+    await using local = await startLocal({
+      jobs: [render],
+      wrap: (definition) => createHandler(definition, backend),
+    });
+
+    await local.jobs.submit(render, request);
+    await local.runUntilIdle();
+
+    expect(local.telemetry('job-succeeded')).toHaveLength(1);
+    expect(observe).toHaveBeenCalledWith(local.telemetry('job-succeeded')[0]);
+  });
+
+  it('passes what a deployment passes: a job, the jobs of a shared queue, and no job with its own entry', async () => {
+    const define = (name: string, sharedQueue: string) =>
+      defineJob({ name, sharedQueue, input: z.null(), async run() {} });
+    const mails = [define('welcome', 'mail'), define('goodbye', 'mail')];
+    const jobs = [render, ...mails, define('scan', 'own')];
+    const wrap = vi.fn(addSecret);
+
+    await using _ = await startLocal({ jobs, entries: { own: 'own.ts' }, wrap, workers: 1 });
+
+    expect(wrap.mock.calls).toEqual([[render], [mails]]);
+  });
+
+  it('runs the middleware in a simulation', async () => {
+    const result = await simulate({
+      jobs: [render],
+      wrap: addSecret,
+      seeds: 2,
+      scenario: async (local) => void (await local.jobs.submit(render, request)),
+      check: async (local) =>
+        expect(await local.jobs.get(render, 'a')).toMatchObject({ output: 'key-1' }),
+    });
+
+    expect(result).toMatchObject({ kind: 'passed' });
+  });
+
+  it.each([
+    ['returned without calling createHandler', () => async () => {}],
+    [
+      'returned [object Promise] instead of a handler',
+      async (definition: Definition) => createHandler(definition),
+    ],
+  ])('is refused if wrap %s', async (problem, wrap) => {
+    await expect(startLocal({ jobs: [render], wrap: wrap as never })).rejects.toThrow(problem);
+
+    expect(() => createHandler(render)).toThrow('LANEKEEPER_TABLES is not set');
+  });
+});
