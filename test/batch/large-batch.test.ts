@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seconds } from '../../lib/index.ts';
+import { fifoHandler, seconds } from '../../lib/index.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {
   advanceTo,
@@ -38,6 +38,25 @@ async function runStandardBatch(length: number, timeLeft: number, latency: numbe
 const requestSizes = ({ calls }: RecordingVisibility) => calls.map(({ entries }) => entries.length);
 
 describe('a large batch of a standard queue', () => {
+  it.each([
+    [10, {}],
+    [100, { concurrency: 100 }],
+  ])('runs %i of 100 messages at once with the settings %j', async (expected, settings) => {
+    let [running, most] = [0, 0];
+    async function handle(): Promise<void> {
+      most = Math.max(most, ++running);
+      await new Promise(setImmediate);
+      running -= 1;
+    }
+    const Records = Array.from({ length: 100 }, (_, i) =>
+      sqsRecord(`P${i}`, { queue: standardQueue }),
+    );
+
+    await fifoHandler({ ...settings, parse: String, handle })({ Records }, contextWithoutDeadline);
+
+    expect(most).toBe(expected);
+  });
+
   it('returns its unstarted messages in requests of ten', async () => {
     const { visibility } = await runStandardBatch(45, 3_000, 20);
 

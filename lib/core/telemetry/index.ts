@@ -6,6 +6,6 @@
 export { combineObservers } from './compose.ts';
 export { type Correlation, correlationReplacer, getCorrelation } from './correlation.ts';
 export type { Level } from './formats.ts';
-export { type LogEntry, toLogEntry } from './log-lines.ts';
+export { consoleObserver, type LogEntry, toLogEntry } from './log-lines.ts';
 export { type Log, type LogLine, logObserver } from './log-observer.ts';
 export { type Metrics, metricsObserver } from './metrics.ts';

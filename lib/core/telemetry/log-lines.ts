@@ -8,6 +8,10 @@ import type { Instant } from '../time.ts';
 import { escapeControlCharacters } from '../values/control-characters.ts';
 import type { TelemetryEvent } from './telemetry-event.ts';
 
+/**
+ * The default observer, which prints a line of JSON for each failure and each rare event. An observer of your own
+ * replaces it, unless you pass both to `combineObservers`.
+ */
 export const consoleObserver: Observer = jsonLinesObserver((line) => {
   process.stdout.write(`${line}\n`);
 });
