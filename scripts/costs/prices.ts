@@ -39,7 +39,7 @@ export const jobUsage: readonly JobUsage[] = [
   ['is in a busy group', 25.1, 11.5, 3, 3, 0.16],
   ['has a limit with free slots', 14.6, 5.4, 3, 3.1, 0.15],
   ['has a busy limit of 5', 27.1, 12.1, 3.1, 2.2, 0.16],
-  ['has a busy rate of 10 a second', 47.9, 114.7, 3.8, 2.7, 1.14],
+  ['has a busy rate of 10 a second', 29.7, 25.5, 3.8, 2.9, 0.77],
   ['has three small steps', 14, 2, 3, 3, 0.15],
   ['waits once, for two minutes', 17.1, 4.1, 8.4, 6, 0.28],
   ['has five small steps and a wait', 30.2, 3.8, 8.5, 5.8, 0.32],

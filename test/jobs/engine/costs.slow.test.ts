@@ -8,7 +8,16 @@ import {
   seconds,
   unavailable,
 } from '../../../lib/index.ts';
-import { byCustomer, range, request, submitEach, type Task, task } from '../../support/tasks.ts';
+import { listStarts } from '../../support/limited-job.ts';
+import {
+  byCustomer,
+  range,
+  request,
+  submitEach,
+  submitList,
+  type Task,
+  task,
+} from '../../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 
 type Settings = Partial<JobSettings<string, Task, Task, undefined>>;
@@ -75,6 +84,30 @@ describe('a job', () => {
       print(`${name}: ${JSON.stringify(measured)}`);
       expect(measured.requests).toBeLessThanOrEqual(requests);
       expect(measured.writeUnits).toBeLessThanOrEqual(units);
+    },
+  );
+
+  it.each([10, 35])(
+    'in a backlog under a rate of %d a second takes at most 29 write units, and starts on time',
+    async (rate) => {
+      const job = defineWork({
+        limit: { rate: { count: rate, per: seconds(1) } },
+        run: async () => void (await local.clock.sleep(milliseconds(200))),
+      });
+      await using local: ReturnType<typeof startMetered> = startMetered(
+        { jobs: [job], workers: 50 },
+        hooks,
+      );
+      const backlog = 6 * rate;
+
+      await submitList(local, job, backlog);
+      await local.runUntilIdle();
+
+      const starts = listStarts(local);
+      print(`rate ${rate}: ${local.meter.writeUnits / backlog} write units`);
+      expect(local.telemetry('job-succeeded')).toHaveLength(backlog);
+      expect(local.meter.writeUnits / backlog).toBeLessThanOrEqual(29);
+      expect(Number(starts.at(-1)) - Number(starts.at(-1 - rate))).toBeCloseTo(seconds(1), -2);
     },
   );
 
