@@ -26,6 +26,8 @@ export interface Queue<In = unknown> extends MessageDefinition {
 /** The result of `defineConsumer`. */
 export interface Consumer extends MessageDefinition {
   readonly kind: 'consumer';
+  /** The types of event that it or one of its projections selects. */
+  readonly eventTypes: readonly string[];
   /** Whether a projection reads missing events from the table `jobs`. */
   readonly fillsGaps: boolean;
   /** Your tables that lanekeeper itself reads and writes: those of the projections. */

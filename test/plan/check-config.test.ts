@@ -30,6 +30,12 @@ const sums = deltaProjection({
   change: () => ({ kind: 'skip' }),
 });
 const overview = defineConsumer({ name: 'overview', events: payout, projections: [sums] });
+const consumerOf = (type: string) =>
+  defineConsumer({ name: 'mailer', events: { [type]: z.unknown() }, async handle() {} });
+
+it.each(['payout.cancelled', 'another-app.completed'])('a consumer may wait for %s', (type) => {
+  expect(() => checkConfig({ jobs: [payout], consumers: [consumerOf(type)] })).not.toThrow();
+});
 
 describe('a config is refused', () => {
   it.each<[string, Config, string]>([
@@ -78,6 +84,11 @@ describe('a config is refused', () => {
       'a consumer that fills gaps, but no jobs',
       { consumers: [overview] },
       'consumer "overview" fills gaps from the jobs table, but the config has no jobs',
+    ],
+    [
+      'a consumer of an event that its job never publishes',
+      { jobs: [payout], consumers: [consumerOf('payout.completed')] },
+      'consumer "mailer" waits for the event "payout.completed", which job "payout" never publishes. Use one of: payout.succeeded, payout.failed, payout.cancelled',
     ],
     [
       'a table with a dot in its name',

@@ -8,6 +8,7 @@ export function subscribeHandler(name: string, factory: HandlerFactory): Consume
   return {
     ...definition,
     kind: 'consumer',
+    eventTypes: [],
     fillsGaps: false,
     managedTables: [],
     '~createHandler': factory,

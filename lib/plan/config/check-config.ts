@@ -8,6 +8,7 @@ import { getQueueName, groupByQueue } from '../../jobs/define/shared-queues.ts';
 import { listSchedules } from '../../jobs/schedules/schedule.ts';
 import { isTable } from '../../jobs/tables/define-table.ts';
 import type { Usable } from '../../jobs/tables/uses.ts';
+import { listEventTypes, parseEventJobName } from '../../queues/consumers/event-source.ts';
 import type { Consumer, Queue } from '../../queues/definition.ts';
 import type { Definitions } from './config.ts';
 
@@ -27,13 +28,14 @@ export type FormatName = (definition: Listed) => string;
  */
 export function checkConfig(config: Definitions, format: FormatName = formatName): void {
   for (const [list, kind, factory] of lists) checkList(list, config[list] ?? [], kind, factory);
-  const { jobs = [] } = config;
+  const { jobs = [], consumers = [] } = config;
   const definitions = listDefinitions(config);
   checkNames(definitions, format);
   for (const job of jobs) checkJobQueueName(job, definitions, format);
   checkCase(definitions);
   for (const sharers of groupByQueue(jobs).values()) checkRunOn(sharers, format);
   for (const definition of definitions) checkUsedJobs(definition, jobs, format);
+  for (const consumer of consumers) checkEventTypes(consumer, jobs, format);
   checkTableDefinitions(definitions, format);
   checkPostgresSetting(config, format);
   // These two throw if jobs disagree about a group or a limit, or if a schedule is invalid.
@@ -160,6 +162,17 @@ function checkUsedJobs(definition: Listed, jobs: readonly Job[], format: FormatN
       throw configFailure(
         `${format(definition)} uses job "${name}", so nothing would run what it submits. Add "${name}" to the jobs of the config`,
       );
+}
+
+/** A type that names no job of the config is allowed, because another app may publish it to the same topic. */
+function checkEventTypes(consumer: Consumer, jobs: readonly Job[], format: FormatName): void {
+  for (const type of consumer.eventTypes) {
+    const job = jobs.find(({ name }) => name === parseEventJobName(type));
+    if (job === undefined || listEventTypes(job).includes(type)) continue;
+    throw configFailure(
+      `${format(consumer)} waits for the event "${type}", which ${format(job)} never publishes. Use one of: ${listEventTypes(job).join(', ')}`,
+    );
+  }
 }
 
 function checkPostgresSetting(config: Definitions, format: FormatName): void {

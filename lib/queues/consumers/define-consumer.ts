@@ -67,6 +67,7 @@ export function defineConsumer(settings: AnySettings): Consumer {
   return Object.freeze<Consumer>({
     kind: 'consumer',
     ...definition,
+    eventTypes: [resolved, ...projections].flatMap(({ source }) => source.types),
     fillsGaps: projections.some(fillsGaps),
     managedTables: listManagedTables(projections),
     '~createHandler': (backend) => createConsumerHandler(settings, resolved, backend),

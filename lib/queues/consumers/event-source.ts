@@ -44,6 +44,7 @@ export type EventFrom<S> = S extends Job
 
 /** The resolved {@link EventSelection} of a consumer or a projection. */
 export interface EventSource {
+  readonly types: readonly string[];
   selects(type: string): boolean;
   /** Whether at least one event type of this job is selected. */
   selectsJob(jobName: string): boolean;
@@ -56,6 +57,7 @@ export function createEventSource(selection: EventSelection): EventSource {
   const schemas = mapSchemasByType(selection);
   const jobNames = new Set([...schemas.keys()].map(parseEventJobName));
   return {
+    types: [...schemas.keys()],
     selects: (type) => schemas.has(type),
     selectsJob: (jobName) => jobNames.has(jobName),
     async parse(envelope) {
@@ -87,7 +89,7 @@ function isJobOrJobList(value: EventSelection): value is Job | readonly Job[] {
   return Array.isArray(value) ? value.length > 0 : typeof Object(value).name === 'string';
 }
 
-function listEventTypes(job: Job): string[] {
+export function listEventTypes(job: Job): string[] {
   const { name } = getDefinition(job);
   return [`${name}.succeeded`, `${name}.failed`, `${name}.cancelled`];
 }
