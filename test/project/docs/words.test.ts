@@ -8,8 +8,8 @@ import { pages } from './pages.ts';
 const internalWords =
   /\b(parked|jobKey|incarnations?|sweeper|orphans?|ticks?|follow-ups?|wake-up messages?|poison messages?|P\d\d?)\b/g;
 
-/** Whoever creates the jobs table by hand needs the real name of this attribute. */
-const indexKey = '`incarnation` (string)';
+/** Whoever creates the jobs table by hand needs the real name of this attribute, and a raw event shows it too. */
+const attributeName = /`incarnation` \(string\)|"incarnation":/g;
 
 const read = (page: string) => readFileSync(page, 'utf8');
 
@@ -27,7 +27,7 @@ describe('internal words', () => {
     const found = pages
       .filter((page) => !/contributing/i.test(page))
       .flatMap((page) =>
-        (read(page).replaceAll(indexKey, '').match(internalWords) ?? []).map(
+        (read(page).replaceAll(attributeName, '').match(internalWords) ?? []).map(
           (word) => `${page}: ${word}`,
         ),
       );
