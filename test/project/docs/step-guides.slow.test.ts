@@ -73,8 +73,22 @@ describe('"Charge once, even after a crash"', () => {
     });
     await local.jobs.retry(purchase, 'order-1', { force: true });
 
-    expect(await runJob(local, purchase)).toMatchObject({ failure: { code: 'not-shipped' } });
+    expect(await runJob(local, purchase)).toMatchObject({ failure: { code: 'http-400' } });
     expect(listPaths(requests)).toBe('charges shipments cancellations refunds refunds');
+  });
+
+  it('reports a bug in the shipment as an unexpected failure, although it has refunded the order', async () => {
+    const edit = (code: string) =>
+      code.replace("post('shipments', order", "post('shipments', order.to.city");
+    const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
+    const requests = fakePartner(200, cancelled(), 200);
+    await using local = await startLocal({ jobs: [purchase] });
+
+    const job = await runJob(local, purchase);
+
+    expect(listPaths(requests)).toBe('charges cancellations refunds');
+    expect(job).toMatchObject({ failure: { message: expect.stringContaining('city') } });
+    expect(job).not.toHaveProperty('failure.expected', true);
   });
 
   it.each([408, 409, 425])('waits for a slow shipment whose repeats get %i', async (status) => {
@@ -104,7 +118,7 @@ describe('"Charge once, even after a crash"', () => {
   ])('if the outcome of the shipment is unknown because %s', (_, replies) => {
     it.each([
       ['shipped', { status: 'succeeded' }, 'cancellations'],
-      ['cancelled', { failure: { code: 'not-shipped' } }, 'cancellations refunds'],
+      ['cancelled', { status: 'failed' }, 'cancellations refunds'],
     ])('follows a warehouse that says "%s"', async (status, outcome, paths) => {
       // The request's own timeout would run in real time.
       const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
@@ -127,7 +141,7 @@ describe('"Charge once, even after a crash"', () => {
     expect(listPaths(requests)).not.toContain('refunds');
     await local.jobs.retry(purchase, 'order-1');
 
-    expect(await runJob(local, purchase)).toMatchObject({ failure: { code: 'not-shipped' } });
+    expect(await runJob(local, purchase)).toMatchObject({ failure: { code: 'http-500' } });
   });
 });
 
