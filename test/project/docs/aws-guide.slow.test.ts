@@ -1,6 +1,6 @@
 import * as cdk from 'aws-cdk-lib';
 import { describe, it } from 'vitest';
-import { type Config, type Job, minutes } from '../../../lib/index.ts';
+import { type Config, type Consumer, type Job, minutes, type Queue } from '../../../lib/index.ts';
 import {
   createApp,
   createLanekeeper,
@@ -24,11 +24,35 @@ function synthesizeExample(
       app: createApp(),
       'aws-cdk-lib': cdk,
       'aws-cdk-lib/aws-lambda-nodejs': cdk.aws_lambda_nodejs,
+      'aws-cdk-lib/aws-sns-subscriptions': cdk.aws_sns_subscriptions,
       'lanekeeper/infra': withConfig(config),
     },
   });
   return toTemplate(stack);
 }
+
+describe('the README', () => {
+  it('deploys its example, and subscribes the consumer', () => {
+    const { orders, invoice, mailer } = loadExample<{
+      orders: Queue;
+      invoice: Job;
+      mailer: Consumer;
+    }>('shop.ts');
+    const config = { queues: [orders], jobs: [invoice], consumers: [mailer] };
+
+    synthesizeExample('shop-stack.ts', config).resourceCountIs('AWS::SNS::Subscription', 1);
+  });
+});
+
+describe('"Let another team read your events"', () => {
+  it('subscribes a queue to the raw events of one type', () => {
+    synthesizeExample('sharing-stack.ts').hasResourceProperties('AWS::SNS::Subscription', {
+      RawMessageDelivery: true,
+      FilterPolicyScope: 'MessageBody',
+      FilterPolicy: { type: ['render.succeeded'] },
+    });
+  });
+});
 
 describe('"Run it on AWS"', () => {
   it('creates two queues and a function for a queue handler', () => {

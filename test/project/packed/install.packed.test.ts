@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { readmeExample } from '../docs/readme.ts';
 import { TempProject } from './temp-project.ts';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
@@ -8,8 +9,6 @@ const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
   readonly devDependencies: Readonly<Record<string, string>>;
   readonly dependencies: Readonly<Record<string, string>>;
 };
-const [, example = '', output = ''] =
-  /^```ts\n((?:(?!```).)*)```\n\n```text\n(.*?)```/ms.exec(readFileSync('README.md', 'utf8')) ?? [];
 const valibot = `valibot@${manifest.dependencies['valibot']}`;
 const zod = `zod@${manifest.devDependencies['zod']}`;
 
@@ -38,11 +37,11 @@ describe('the package in an empty project', () => {
     expect(readdirSync(join(project.folder, 'node_modules/@types'))).toEqual(['aws-lambda']);
   });
 
-  it("runs the README's job", async () => {
-    project.writeFile('main.ts', example);
+  it("runs the README's example", async () => {
+    project.writeFile('main.ts', readmeExample.code);
 
-    expect(output).toContain('paid');
-    expect(await project.run('node', 'main.ts')).toBe(output);
+    expect(readmeExample.output).toContain('result');
+    expect(await project.run('node', 'main.ts')).toBe(readmeExample.output);
   });
 
   it('gives require and import the same exports', async () => {
