@@ -7,7 +7,7 @@
  * 1. Each attempt uploads its own *candidate*, under a key that contains its generation.
  * 2. The write that completes the job *promotes* one candidate, by saving its key as the row's `result`. That write is
  *    fenced (fencing.ts), so only one attempt can promote.
- * 3. The other candidates are *orphans*, which the sweeper deletes.
+ * 3. The other candidates are *orphans*, which the sweeper deletes. So a job may not hand out their keys.
  */
 
 import { type Failure, fatal } from '../core/failures/failure.ts';
@@ -174,6 +174,49 @@ export function isOrphan(key: string, job: JobRow | undefined): boolean {
   if (job.incarnation !== attempt.incarnation) return false;
   if (job.generation !== attempt.generation) return job.generation > attempt.generation;
   return hasEnded(job) || job.status === 'waiting';
+}
+
+/**
+ * Returns the name of a candidate of this job whose key is anywhere in a value, even inside a text or a URL.
+ *
+ * @param promotedKey - of the file that is promoted together with the value, and may therefore be named
+ */
+export function findUnpromoted(
+  job: JobRow,
+  value: unknown,
+  promotedKey?: string,
+): string | undefined {
+  const prefix = getIncarnationPrefix(job);
+  const keys = listTexts(value)
+    .filter((text) => text.includes(job.incarnation))
+    .flatMap((text) => text.replaceAll('%2F', '/').match(keysInText) ?? []);
+  // A key may be the last word of a sentence.
+  const isPromoted = (key: string) => key === promotedKey || key === `${promotedKey}.`;
+  return keys
+    .find((key) => key.startsWith(prefix) && !isPromoted(key))
+    ?.split('/')
+    .at(-1);
+}
+
+const keysInText = /results\/[\w-]+\/\w{26}\/\d{10}\/\w+\/[\w.-]+/g;
+
+/** Lists the strings and field names at any depth. A loop over a set also visits what it adds, and ends in a cycle. */
+function listTexts(value: unknown): readonly string[] {
+  const parts = new Set([value]);
+  for (const part of parts) {
+    if (typeof part !== 'object' || part === null || isBytes(part)) continue;
+    const isList = Array.isArray(part) || part instanceof Set;
+    for (const inner of isList ? part : Object.entries(part).flat()) parts.add(inner);
+  }
+  return [...parts].filter((part) => typeof part === 'string');
+}
+
+/** It shows the file's name and not its key, because consumers get this message in the job's event. */
+export function notPromotedFailure(subject: string, name: string): Failure {
+  return fatal(
+    'file-not-promoted',
+    `${subject} names the file "${name}", which is not promoted, so the cleanup may delete it. Return job.complete({ file, output, writes }), and name the file only there. A job keeps one file, so write any other in a job of its own`,
+  );
 }
 
 /** Returns the last part of a file's key. @throws Failure `file-name-invalid` */

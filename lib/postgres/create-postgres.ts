@@ -9,6 +9,7 @@ import { instrument } from '../core/telemetry/instrument.ts';
 import { type Duration, days, formatDuration, minutes } from '../core/time.ts';
 import { isSchema, type Schema } from '../core/values/schema.ts';
 import type { Jsonable } from '../core/values/values.ts';
+import { findCandidateGuard } from '../jobs/attempt/candidate-guard.ts';
 import type { Attempt, Job, JobRequest, TypesOf } from '../jobs/define/define-job.ts';
 import type { CheckedStepValue, NotificationRequest } from '../jobs/steps/api.ts';
 import { type InUses, type UsedPostgres, usedPostgres } from '../jobs/tables/uses.ts';
@@ -227,8 +228,9 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Once a step of a new attempt has committed, no earlier attempt can commit one. Until then, a worker that has lost
    * the job still can, and the new attempt adopts that step's value. The SQL stays if the job fails or is cancelled later.
    *
-   * Don't store or return a file of `job.writeFile` here, because that file is deleted if this attempt loses the job.
-   * Write it in a step of its own first.
+   * Store the key of the job's file in a consumer of its event, and not here, where the file is not promoted yet.
+   *
+   * @throws Failure `file-not-promoted` if the attempt has called `job.writeFile`, except in another step
    */
   step<T, Used, Notifications>(
     job: Attempt<unknown, Used, Notifications> & UsesPostgres<Used>,
@@ -266,7 +268,10 @@ function createOutboxMethods<Tx>(
       database.host.backend.observe,
       () => work,
       (trace) => {
-        const request = creating.then((row) => ({ ...row, trace: JSON.stringify(trace) }));
+        const request = creating.then((row) => {
+          findCandidateGuard()?.checkValue(`a call of ${method}`, row);
+          return { ...row, trace: JSON.stringify(trace) };
+        });
         return transactions.call<string>(tx, method, 'send', request);
       },
     );

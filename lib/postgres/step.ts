@@ -1,5 +1,6 @@
 import { settingFailure } from '../core/failures/failure.ts';
 import type { Json } from '../core/values/json.ts';
+import { findCandidateGuard } from '../jobs/attempt/candidate-guard.ts';
 import type { Attempt } from '../jobs/define/define-job.ts';
 import { formatStepValue, parseStepValue } from '../jobs/steps/step-json.ts';
 import { findPermissions, requireUse, usedPostgres } from '../jobs/tables/uses.ts';
@@ -24,6 +25,7 @@ export function runSqlStep<Tx>(
       "postgres.step needs the argument of a job's run, a name and a function, as in postgres.step(job, 'book', async (tx) => …)",
     );
   requireUse(findPermissions(job), usedPostgres);
+  const guard = findCandidateGuard();
   // It returns the promise of `job.step` itself, by which the job notices a missing `await`.
   return job.step(name, async ({ generation, idempotencyKey }) => {
     // The step's key changes when a retry with `from` repeats it, and its SQL must then run again.
@@ -31,6 +33,7 @@ export function runSqlStep<Tx>(
     // A value that the job can't save throws here, and so rolls the SQL back.
     const json = await inbox.runOnce(key, job, async (tx) => {
       const value = await work(tx);
+      guard?.checkSqlStep(name);
       return value === undefined ? undefined : formatStepValue(name, value);
     });
     return (json === undefined ? undefined : parseStepValue(json)) as Json;

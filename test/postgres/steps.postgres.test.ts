@@ -150,3 +150,40 @@ describe('a retry from a step', () => {
     expect(await shop.readEffects()).toEqual(['book', 'undo', 'book']);
   });
 });
+
+describe('a file that is not promoted yet', () => {
+  const plainText = { contentType: 'text/plain' };
+  const refused = { status: 'failed', failure: { code: 'file-not-promoted' } };
+
+  it.each([
+    ['rolls back SQL that could store its key', 'before', refused, []],
+    ['rolls back the step that wrote it', 'inside', refused, []],
+    ['is not sent through the outbox', 'sent', refused, []],
+    ['allows other SQL once a step has saved it', 'saved', { status: 'succeeded' }, ['booked']],
+  ])('%s', async (_, input, view, effects) => {
+    const { postgres, readEffects } = createShop(adapter);
+    const mail = defineJob({ name: 'mail', input: z.string(), run: async () => {} });
+    const render = defineJob({
+      name: 'render',
+      input: z.string(),
+      uses: [postgres],
+      async run(job) {
+        const write = (name: string) => job.writeFile(name, 'text', plainText);
+        const file = await (input === 'before' ? write('a') : job.step('write', () => write('a')));
+        await postgres.step(job, 'book', async (tx) => {
+          await writeEffect(tx, 'booked');
+          if (input === 'inside') await write('b');
+          if (input === 'sent') await postgres.submit(tx, mail, { key: 'a', input: file.key });
+        });
+        return job.complete({ file });
+      },
+    });
+    await using local = await startLocal({ postgres, jobs: [render, mail] });
+
+    await local.jobs.submit(render, { key: 'a', input });
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(render, 'a')).toMatchObject(view);
+    expect(await readEffects()).toEqual(effects);
+  });
+});

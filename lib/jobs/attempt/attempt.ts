@@ -8,7 +8,13 @@ import type { ObjectInfo } from '../../core/ports/bucket.ts';
 import { type CommitResult, isContentionFailure } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { addDuration, type Duration, seconds } from '../../core/time.ts';
-import { type Bytes, candidateKey, endingLeavesOrphans, uploadCandidate } from '../candidates.ts';
+import {
+  type Bytes,
+  candidateKey,
+  endingLeavesOrphans,
+  findUnpromoted,
+  uploadCandidate,
+} from '../candidates.ts';
 import { interpretRow, type Superseded, type WriteResult } from '../fencing.ts';
 import { buildRefusalWrite } from '../row/history.ts';
 import { jobRowKey, type RunningJob } from '../row/job-row.ts';
@@ -49,6 +55,8 @@ export class AttemptState implements InvocationScope {
   readonly answers = new AnswerTracker();
   /** The steps that have begun, and have neither a value nor a final error. */
   readonly unfinishedSteps = new Set<string>();
+  /** The keys of uploaded texts that link to another candidate, such as a page with an image, and that one's name. */
+  readonly linkedFiles = new Map<string, string>();
   /** The last step with a final error. Once the code has caught that and goes on, the step is saved. */
   failedStep: string | undefined;
   /** The last final error of a step as it was thrown. The job's code gets a copy, which has no stack trace. */
@@ -144,6 +152,8 @@ export class AttemptState implements InvocationScope {
     this.#startedUploads.add(key);
     const object = await uploadCandidate(this, { key, data, contentType });
     this.#objects.set(key, object);
+    const linked = typeof data === 'string' && findUnpromoted(this.#job, data);
+    if (linked) this.linkedFiles.set(key, linked);
     return { key, size: object.size, checksum: object.checksum } as Candidate;
   }
 

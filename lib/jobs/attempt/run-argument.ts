@@ -13,7 +13,8 @@ import { createTableReader, type Tables } from '../tables/reader.ts';
 import { carryPermissions } from '../tables/uses.ts';
 import type { AttemptState } from './attempt.ts';
 import { createAttemptClient } from './attempt-client.ts';
-import { prepareJobWrites } from './ending/user-writes.ts';
+import type { CandidateGuard } from './candidate-guard.ts';
+import { listSavedValues, prepareJobWrites } from './ending/user-writes.ts';
 import { ProgressWriter } from './progress.ts';
 
 /** Creates the argument of the job's `run` function. */
@@ -21,7 +22,11 @@ export function createRunArgument(
   attempt: AttemptState,
   steps: StepRunner,
   definition: JobDefinition,
-  { input, engine }: { readonly input: unknown; readonly engine: Engine },
+  {
+    input,
+    engine,
+    guard,
+  }: { readonly input: unknown; readonly engine: Engine; readonly guard: CandidateGuard },
 ): Attempt<unknown> {
   const { job, backend, context: messageContext } = attempt;
   const progress = new ProgressWriter(attempt);
@@ -43,7 +48,9 @@ export function createRunArgument(
       const upload = async () => {
         const contentType = checkContentType(options?.contentType);
         checkRequestFields('job.writeFile', options, { contentType: true });
-        return attempt.upload(checkCandidateName(name), data, contentType);
+        const objectName = checkCandidateName(name);
+        guard.noteFile(objectName);
+        return attempt.upload(objectName, data, contentType);
       };
       // A stream may itself call a wait, and its upload can't end before that does.
       const isStream = Symbol.asyncIterator in Object(data);
@@ -59,14 +66,18 @@ export function createRunArgument(
     step: steps.step.bind(steps) as Steps['step'],
     commit(name: string, list: unknown, ...rest: unknown[]) {
       const writes = copyArgument(list);
-      const prepare = () => prepareJobWrites(attempt, definition, 'job.commit', writes);
+      const prepare = async () => {
+        const prepared = await prepareJobWrites(attempt, definition, 'job.commit', writes);
+        guard.checkValue('a write of job.commit', listSavedValues(writes as readonly unknown[]));
+        return prepared;
+      };
       return steps.commit(name, prepare, rest) as Promise<void>;
     },
-    jobs: createAttemptClient(attempt, steps, definition, engine),
+    jobs: createAttemptClient(attempt, steps, definition, { engine, guard }),
     tables: watchTables(createTableReader(backend, permissions), steps),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
-    ...createChildSteps(attempt, steps, definition),
+    ...createChildSteps(attempt, steps, definition, guard),
   };
 }
 

@@ -178,15 +178,28 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
   >;
 }
 
-/** The code of a job. The compiler refuses it if its output doesn't survive JSON. */
+/** The code of a job. The compiler refuses it if its output doesn't survive JSON, or is a file that it doesn't promote. */
 type Run<Argument, Returned> = ((job: Argument) => Promise<Returned>) &
   (
     | ([OutputOf<Returned>] extends [Jsonable<OutputOf<Returned>>]
-        ? unknown
+        ? true extends HasCandidate<Returned>
+          ? 'to keep a file, return job.complete({ file })'
+          : unknown
         : 'the output of a job must survive JSON')
     // In generic code, the compiler never resolves that condition.
     | ((job: Argument) => Promise<JobAnswer<Json | undefined>>)
   );
+
+/** Finds `return file`, `return { file }` and `return { files }`. Only the check at run time finds a file's key. */
+type HasCandidate<Returned> =
+  Returned extends CompleteAnswer<unknown>
+    ? false
+    : IsCandidate<Returned> | IsCandidate<Returned[keyof Returned]>;
+
+type IsCandidate<T> = T extends readonly (infer Item)[] ? IsOneCandidate<Item> : IsOneCandidate<T>;
+
+/** The first test keeps `any` from counting as a candidate. */
+type IsOneCandidate<T> = 0 extends 1 & T ? false : T extends Candidate ? true : false;
 
 /** The key under which a job carries its types. It doesn't exist at run time. */
 declare const types: unique symbol;
@@ -271,6 +284,9 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    * Uploads a file to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory. If `run`
    * doesn't await the upload, the job does so before it finishes, and an error counts as one of `run`.
    *
+   * The file is a *candidate*, which the cleanup deletes unless `job.complete({ file })` promotes it. Only the `output`
+   * and `writes` of that call, and the job's own steps, may hold its key. Otherwise the job fails with `file-not-promoted`.
+   *
    * @param name - any text of up to 1,024 bytes. Use each name once per attempt.
    * @throws Failure `superseded`, `cancelled`, `lease-expired` or `attempt-closed` if the attempt is over
    */
@@ -282,8 +298,8 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   /**
    * Saves a note that callers see while this attempt runs. The newest note is saved once a second.
    *
-   * A note that is above 4 KB or not JSON is skipped, with the warning `progress-skipped`. Once the attempt is over, a
-   * note is dropped without an error, so use `signal` to learn when to stop.
+   * A note that is above 4 KB, is not JSON or has a file's key is skipped, with the warning `progress-skipped`. Once the
+   * attempt is over, a note is dropped without an error, so use `signal` to learn when to stop.
    */
   progress<Note>(note: Note & Jsonable<Note>): Promise<void>;
   /**
@@ -293,7 +309,7 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   complete<Output = undefined, const T extends readonly unknown[] = []>(completion: {
     /** What `run` would otherwise return. @default none */
     readonly output?: Output;
-    /** A file of `job.writeFile(…)`, from this attempt or from a saved step. @default none */
+    /** The file of `job.writeFile(…)` to promote, from this attempt or from a saved step. @default none */
     readonly file?: Candidate;
     /** Up to 99 writes. If a `when` doesn't hold, the attempt fails with `condition-failed`. @default none */
     readonly writes?: Writes<T, Used>;

@@ -116,7 +116,7 @@ export class StepRunner {
       if (!this.#hasChanged) await this.#waitForChange();
       this.#hasChanged = false;
       if (this.#hasOpenCalls() || this.#hasResults())
-        await this.#advance().catch((error) => this.#fail(error));
+        await this.#advance().catch((error) => this.fail(error));
     }
     // A step that ends adds the task that saves it.
     for (const task of this.#tasks) await task;
@@ -131,6 +131,11 @@ export class StepRunner {
     if (hasReturned) await this.requests.waitForDropped();
     this.requests.throwDroppedError();
     if (hasReturned) this.#failedSteps.throwDroppedError();
+  }
+
+  /** The step from whose function this is read, if any. */
+  get runningStep(): string | undefined {
+    return this.#runningStep.getStore();
   }
 
   close(): void {
@@ -188,12 +193,12 @@ export class StepRunner {
   #acceptCall(kind: 'step' | 'wait', name: string, note: (call: Call) => void): Promise<unknown> {
     const call = createCall();
     try {
-      this.#names.add(kind, name, this.#runningStep.getStore());
+      this.#names.add(kind, name, this.runningStep);
       if (this.#end !== undefined) return call.promise;
       this.#attempt.ensureOpen();
       note(call);
     } catch (error) {
-      this.#fail(error);
+      this.fail(error);
       call.reject(error);
     }
     this.#markChanged();
@@ -366,14 +371,14 @@ export class StepRunner {
     try {
       await work();
     } catch (error) {
-      this.#fail(error);
+      this.fail(error);
     }
     onEnd?.();
     this.#markChanged();
   }
 
   /** The first error ends the attempt, even if the code has returned. No step begins after it. */
-  #fail(error: unknown): void {
+  fail(error: unknown): void {
     if (this.#end?.kind !== 'threw') this.#end = { kind: 'threw', error };
     this.#newSteps.length = 0;
   }

@@ -15,6 +15,7 @@ import type { Write } from '../../../core/ports/store.ts';
 import { elapsed } from '../../../core/time.ts';
 import { countJsonBytes, type Json } from '../../../core/values/json.ts';
 import { checkValue } from '../../../core/values/values.ts';
+import { findUnpromoted, notPromotedFailure } from '../../candidates.ts';
 import { commitWithSubmissions } from '../../client/commit-submissions.ts';
 import { jobLimits, jobSizes } from '../../constants.ts';
 import { interpretCommit, type Superseded, type WriteResult } from '../../fencing.ts';
@@ -26,7 +27,7 @@ import { describeRefusal, type PreparedWrite } from '../../tables/prepare-writes
 import type { AttemptAction, AttemptState } from '../attempt.ts';
 import { buildEnding } from './ending-write.ts';
 import { chooseRetryDelay } from './retry-delay.ts';
-import type { PreparedEnd } from './user-writes.ts';
+import { listSavedValues, type PreparedEnd } from './user-writes.ts';
 
 /** How an attempt ends. Except for `retry`, the kind is the job's new status. */
 export type Ending =
@@ -151,12 +152,15 @@ function hasWaitedTooLong(
   );
 }
 
+type Completion = Pick<CompleteAnswer<unknown>, 'output' | 'file' | 'writes'>;
+
 /** Checks what the job succeeds with. Its `file` must come from `job.writeFile`. A mistake fails the job. */
 function decideCompletion(
-  { output, file }: Pick<CompleteAnswer<unknown>, 'output' | 'file'>,
+  completion: Completion,
   writes: readonly PreparedWrite[],
   attempt: AttemptState,
 ): Ending {
+  const { output, file } = completion;
   const object = file && attempt.findObject(file.key);
   if (file !== undefined && !object)
     return failPermanently(
@@ -170,7 +174,22 @@ function decideCompletion(
       'event-too-large',
       `a job's output may have at most ${jobSizes.event} bytes of JSON, got ${countJsonBytes(json)}: write it to a file with job.writeFile(…)`,
     );
+  const failure = findLostFile({ ...completion, output: json }, attempt);
+  if (failure !== undefined) return { kind: 'failed', failure };
   return { kind: 'succeeded', data: json, result: object, writes };
+}
+
+/** Returns a failure if a completion names a candidate other than the one that it promotes. */
+function findLostFile(
+  { output, file, writes }: Completion,
+  { job, linkedFiles }: AttemptState,
+): Failure | undefined {
+  const inOutput = findUnpromoted(job, output, file?.key);
+  if (inOutput) return notPromotedFailure("the job's output", inOutput);
+  const inWrites = findUnpromoted(job, listSavedValues(writes), file?.key);
+  if (inWrites) return notPromotedFailure('a write of job.complete', inWrites);
+  const inFile = file && linkedFiles.get(file.key);
+  return inFile ? notPromotedFailure("the text of the job's file", inFile) : undefined;
 }
 
 /** Returns a copy of the output, which the job's code can no longer change, or the reason why it can't be stored. */

@@ -47,3 +47,11 @@ export function prepareJobWrites(
     writes,
   );
 }
+
+/** Returns what valid writes of the user would save. Their prepared form lacks a large input, which is in S3. */
+export function listSavedValues(writes: readonly unknown[] = []): readonly unknown[] {
+  return writes.flatMap((write) => {
+    const { key, item, set, add, append, input } = Object(write);
+    return [key, item, set, add, append, input];
+  });
+}
