@@ -169,7 +169,10 @@ export interface QueueOptions extends ExistingQueueProps {
    * @default 1 for a job, and for a `QueueFunction` on a FIFO queue. Otherwise 10
    */
   readonly batchSize?: number;
-  /** How long before the timeout the handler stops. Must exceed middy's `timeoutEarlyInMillis`. @default 2 seconds */
+  /**
+   * How long before the timeout the handler stops. Make it over four times middy's `timeoutEarlyInMillis`.
+   * @default a tenth of the timeout, and at most 2 seconds
+   */
   readonly margin?: Duration;
   /**
    * SQS dead-letters a message after this many receives. Neither a job nor a `QueueFunction` with your own `queue` takes it.

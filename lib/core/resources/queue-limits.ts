@@ -50,6 +50,10 @@ export function assertRules(rules: readonly Rule[], owner?: string): void {
   throw fatal('settings-conflict', owner === undefined ? message : `${owner}: ${message}`);
 }
 
+/** Returns the default margin. A fixed one would take most of a short timeout, such as Lambda's default of 3 seconds. */
+export const chooseMargin = (timeLeft: Duration): Duration =>
+  min(durations.margin, multiply(timeLeft, 0.1));
+
 export function marginRules(
   margin: Duration,
   { timeout }: Pick<FunctionLimits, 'timeout'>,

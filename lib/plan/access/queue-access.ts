@@ -1,6 +1,7 @@
 // What a handler needs for its own queue, wherever it runs.
 
 import {
+  chooseMargin,
   type FunctionLimits,
   sqsMaximum,
   visibilityTimeoutFactor,
@@ -44,7 +45,7 @@ export function buildFunctionLimits(
   {
     batchSize = 10,
     maxReceiveCount = sqsMaximum.receiveCount,
-    margin = durations.margin,
+    margin = chooseMargin(timeout),
   }: { readonly [Name in keyof FunctionLimits]?: FunctionLimits[Name] | undefined } = {},
 ): FunctionLimits {
   const window = chooseBatchingWindow(batchSize);
