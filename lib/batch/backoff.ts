@@ -3,6 +3,7 @@ import { classifyError } from '../core/failures/classify-error.ts';
 import { settingFailure } from '../core/failures/failure.ts';
 import {
   findHandBackReason,
+  type MessageContext,
   type RunResult,
   runWithDeadline,
   timeoutFailure,
@@ -34,7 +35,7 @@ export function withBackoff(backoff: Backoff, processMessage: ProcessMessage): P
   return async (message, context) => {
     // Code that hangs is given up before the response, so that there is still time to set the delay.
     const run = await runWithDeadline(context, () => processMessage(message, context));
-    const outcome = toOutcome(run, message);
+    const outcome = toOutcome(run, message, context);
     if (outcome.kind !== 'failed' && outcome.kind !== 'deferred') return outcome;
     // A worker that shuts down hands its messages back, so that another one can go on with them.
     if (findHandBackReason(context) !== undefined) return { ...outcome, delay: shortestDelay };
@@ -44,9 +45,13 @@ export function withBackoff(backoff: Backoff, processMessage: ProcessMessage): P
 }
 
 /** A failure starts with the delay that its error asks for, if any. */
-function toOutcome(run: RunResult<Outcome>, { attempt }: Message<string>): Outcome {
+function toOutcome(
+  run: RunResult<Outcome>,
+  { attempt }: Message<string>,
+  context: MessageContext,
+): Outcome {
   if (run.kind === 'returned') return run.value;
-  const failure = run.kind === 'threw' ? classifyError(run.error).failure : timeoutFailure();
+  const failure = run.kind === 'threw' ? classifyError(run.error).failure : timeoutFailure(context);
   return { kind: 'failed', failure, attempt, delay: failure.retryAfter ?? zero };
 }
 

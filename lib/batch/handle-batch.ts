@@ -80,7 +80,8 @@ export function createBatchProcessor(
     // A message that shares its time with others is not to blame if that time runs out.
     const isShared = unordered.isShared(message) || group.findFollowers(message).length > 0;
     const isLateStart = context.isLateStart || isShared;
-    const outcome = await processOne(message, { ...context, isLateStart });
+    const sharesInvocation = () => context.sharesInvocation() || (isShared && !context.worker);
+    const outcome = await processOne(message, { ...context, isLateStart, sharesInvocation });
     group.endMessage(message, outcome);
     return outcome;
   };

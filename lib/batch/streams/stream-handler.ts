@@ -21,7 +21,7 @@ import {
 } from '../answers.ts';
 import { type BatchSettings, batchSettingNames, resolveBatchPolicy } from '../options.ts';
 import { type BodyParser, bodyParserNames, checkBodyParser } from '../parse-body.ts';
-import { type Outcome, runBatch } from '../run-batch.ts';
+import { type Batch, type Outcome, runBatch } from '../run-batch.ts';
 import { checkHandleFunction, SharedCall } from '../shared-call.ts';
 import { refusePipeEvent } from '../sqs-messages.ts';
 import { describeMessage, type MessageInfo } from '../telemetry.ts';
@@ -114,7 +114,7 @@ export function streamHandler<Source extends keyof StreamTypes, Body>(
     refusePipeEvent(event);
     const records = parseEvent(event);
     const sharedCall = createSharedCall(settings, records, policy.observe);
-    const unacknowledged = await runBatch(policy, lambdaContext, {
+    const batch: Batch<StreamRecord<Source>> = {
       messages: records,
       orderKey: (record) => record.orderKey,
       describe: describeStreamRecord,
@@ -125,11 +125,13 @@ export function streamHandler<Source extends keyof StreamTypes, Body>(
           : processAlone(settings, record, context);
       },
       mustProcess: (record) => sharedCall.hasStarted(record),
+    };
+    return runBatch(policy, lambdaContext, batch, (unacknowledged) => {
+      const batchItemFailures = findCheckpoints(unacknowledged).map(({ position }) => ({
+        itemIdentifier: position,
+      }));
+      return { batchItemFailures } as StreamTypes[Source]['response'];
     });
-    const batchItemFailures = findCheckpoints(unacknowledged).map(({ position }) => ({
-      itemIdentifier: position,
-    }));
-    return { batchItemFailures } as StreamTypes[Source]['response'];
   });
 }
 

@@ -42,6 +42,10 @@ export interface MessageContext extends HandlerContext, InvocationScope {
    * of `handleBatch` with it. If it then runs out of time, that is not its fault, and no failure is counted.
    */
   readonly isLateStart: boolean;
+  /** Whether other messages have used the CPU, the memory or the time of this Lambda invocation. */
+  sharesInvocation(): boolean;
+  /** Notes code that has timed out, and is no longer waited for although it still runs. */
+  abandon(work: Promise<unknown>): void;
   /** After how many receives SQS dead-letters the message. */
   readonly maxReceiveCount: number;
   /** The trace that the message's writes belong to, if tracing is on. */
@@ -59,7 +63,11 @@ export interface ClosableContext extends MessageContext {
   timeOut(): void;
 }
 
-interface ContextOptions extends Pick<MessageContext, 'invocationScope' | 'trace' | 'isLateStart'> {
+interface ContextOptions
+  extends Pick<
+    MessageContext,
+    'invocationScope' | 'trace' | 'isLateStart' | 'sharesInvocation' | 'abandon'
+  > {
   readonly lambdaContext: Context;
   readonly clock: Clock;
   /** When the signal will fire, or `undefined` if there is no deadline. */
@@ -79,6 +87,8 @@ export function createMessageContext(options: ContextOptions): ClosableContext {
     invocationScope,
     trace,
     isLateStart,
+    sharesInvocation: options.sharesInvocation,
+    abandon: options.abandon,
     maxReceiveCount: options.maxReceiveCount ?? Number.POSITIVE_INFINITY,
     signal: controller.signal,
     timedOut: new Promise((resolve) => {
@@ -126,7 +136,7 @@ export function runWithDeadline<T>(
 ): Promise<RunResult<T>> {
   const result = runAndCatch(work);
   const timeout = context.timedOut.then(() => {
-    context.worker?.holdSlot(result);
+    context.abandon(result);
     return { kind: 'timed-out' } as const;
   });
   return Promise.race([result, timeout]);
@@ -140,8 +150,18 @@ async function runAndCatch<T>(work: () => Promise<T>): Promise<RunResult<T>> {
   }
 }
 
-export function timeoutFailure(): Failure {
-  return transient('timed-out', 'the handler was still running when its time was up');
+export function timeoutFailure(context?: MessageContext): Failure {
+  return transient(
+    'timed-out',
+    `the handler was still running when its time was up${explainSharedTime(context)}`,
+  );
+}
+
+/** Returns a further sentence for the error of a timeout, if the work might have finished in an invocation of its own. */
+export function explainSharedTime(context: MessageContext | undefined): string {
+  return context?.sharesInvocation()
+    ? ". It shared the invocation's CPU and time with other work. If it needs them for itself, lower the function's batchSize"
+    : '';
 }
 
 /**
@@ -161,7 +181,7 @@ export function withTimeout(
     parent.abort(
       transient(
         'deadline',
-        `an attempt may take ${formatDuration(timeout)}: finish or give up now`,
+        `an attempt may take ${formatDuration(timeout)}: finish or give up now${explainSharedTime(parent)}`,
       ),
     ),
   );

@@ -28,6 +28,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'message-not-started': { level: 'debug', unit: 'Count', dimension: 'queue' },
   'not-found-retried': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'batch-split': { level: 'warn', unit: 'Count', dimension: 'queue' },
+  'process-ended': { level: 'error', unit: 'Count' },
   'queue-request-failed': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'task-protection-failed': { level: 'warn', unit: 'Count' },
   'job-message-ignored': { level: 'warn', unit: 'Count', dimension: 'queue' },

@@ -38,6 +38,8 @@ export interface TelemetryEvents {
   'not-found-retried': MessageFields & { attempt: number | undefined; failure: Failure };
   /** A call of `handleBatch` with `size` messages threw, so each of them runs alone. No failure is counted. */
   'batch-split': MessageFields & { size: number; failure: Failure };
+  /** Code ignored its signal and timed out. Its Lambda process ends, so that it can't write during a later invocation. */
+  'process-ended': { failure: Failure };
 
   /** A request to SQS failed. On Lambda, a message did not get its retry delay. A container usually repeats the request. */
   'queue-request-failed': {

@@ -1,9 +1,13 @@
 // A minimal Lambda runtime for one Node function. It reads requests from stdin and writes responses to the file
 // descriptor in its first argument, one JSON line each. local_executor.py starts it.
+import { once } from 'node:events';
 import { existsSync, writeSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 
 interface InvokeRequest {
@@ -20,6 +24,7 @@ type Handler = (event: unknown, context: unknown) => unknown;
 
 const responsePipe = Number(process.argv[2]);
 
+await serveRuntimeApi();
 const handler = await loadHandler().catch((error: unknown) => {
   respond({ kind: 'failed', error: toLambdaError(error) });
   process.exit(1);
@@ -27,6 +32,18 @@ const handler = await loadHandler().catch((error: unknown) => {
 respond({ kind: 'ready' });
 for await (const line of createInterface({ input: process.stdin })) await invoke(JSON.parse(line));
 process.exit(0);
+
+/** The only part of Lambda's runtime API that a function calls itself: it sends its response, and then exits. */
+async function serveRuntimeApi(): Promise<void> {
+  const server = createServer(async (request, response) => {
+    if (!request.url?.endsWith('/response')) return void response.writeHead(404).end();
+    const body = await text(request);
+    process.on('exit', () => respond({ kind: 'returned', body, hasExited: true }));
+    response.writeHead(202).end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  process.env['AWS_LAMBDA_RUNTIME_API'] = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
 
 async function loadHandler(): Promise<Handler> {
   const root = process.env['LAMBDA_TASK_ROOT'] ?? '';

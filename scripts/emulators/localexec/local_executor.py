@@ -149,6 +149,8 @@ class LocalExecutor(RuntimeExecutor):
             }
         )
         response = self.sandbox.receive(seconds)
+        if response.get("hasExited"):
+            self.stop()
         if response["kind"] in ("returned", "threw"):
             return response["kind"] == "threw", response["body"]
         self.stop()

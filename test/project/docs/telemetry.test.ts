@@ -44,6 +44,7 @@ const listedKinds: readonly TelemetryEvent['kind'][] = [
   'scheduled-runs-skipped',
   'job-overdue',
   'row-malformed',
+  'process-ended',
   'queue-request-failed',
   'event-rejected',
   'relay-missed',

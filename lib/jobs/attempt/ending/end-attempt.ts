@@ -5,6 +5,7 @@ import { classifyError } from '../../../core/failures/classify-error.ts';
 import { findOwnFailure } from '../../../core/failures/classify-own-error.ts';
 import { type Failure, fatal, isFailure, transient } from '../../../core/failures/failure.ts';
 import {
+  explainSharedTime,
   findHandBackReason,
   hasTimeLeft,
   type RunResult,
@@ -78,7 +79,7 @@ export function decideEnding(
     case 'threw':
       return decideByError(run.error, attempt, retry);
     case 'timed-out': {
-      const failure = jobTimeoutFailure(attempt.job);
+      const failure = jobTimeoutFailure(attempt);
       if (attempt.context.isLateStart) return { kind: 'retry', cause: 'late-start', failure };
       return giveUpSteps(decideAfterFailure(failure, attempt.job, retry), attempt);
     }
@@ -231,10 +232,10 @@ function retryLaterFailure({ reason, after }: RetryLaterAnswer): Failure {
   });
 }
 
-function jobTimeoutFailure({ id }: RunningJob): Failure {
+function jobTimeoutFailure({ job, context }: AttemptState): Failure {
   return transient(
     'timed-out',
-    `job ${id} was still running when its time was up: raise its timeout, or cut the work into steps`,
+    `job ${job.id} was still running when its time was up: raise its timeout, or cut the work into steps${explainSharedTime(context)}`,
   );
 }
 
