@@ -30,6 +30,8 @@ export interface FailureRow {
   readonly crashes: number;
   /** When the message began to wait for a system that is down. */
   readonly unavailableSince?: Instant;
+  /** Since when every attempt has run out of time. */
+  readonly timingOutSince?: Instant;
   /** Set while the message waits for its next attempt after a failure. */
   readonly failing?: Failing;
   /** Set by an operator. The message then becomes a dead letter without running. */
@@ -89,7 +91,7 @@ export async function saveOutcome(
     return commitQuietly(delivery, { ...locateRow(delivery), when: [], kind: 'delete' });
   // After `retryLater`, the message no longer fails.
   const hasRecovered = isAcknowledged(outcome) || outcome.kind === 'deferred';
-  const remove = hasRecovered ? ['failing', 'unavailableSince'] : [];
+  const remove = hasRecovered ? ['failing', 'unavailableSince', 'timingOutSince'] : [];
   return updateFailureRow(delivery, { crashes: row.crashes }, { remove });
 }
 
@@ -120,11 +122,13 @@ function saveFailure(
     blocksGroup: blocksGroup ?? false,
     receiptHandles: records.map(({ receiptHandle }) => receiptHandle),
   };
+  const hasTimedOut = failure.code === 'timed-out';
   const set = {
     failing,
     failures: attempt ?? row.failures,
     crashes: row.crashes,
     ...(failure.action === 'wait' && { unavailableSince: row.unavailableSince ?? now }),
+    ...(hasTimedOut && { timingOutSince: row.timingOutSince ?? now }),
   };
   // The count of failures must never go down. Without this condition:
   // 1. Worker A begins the first attempt, and freezes.
@@ -134,6 +138,7 @@ function saveFailure(
   // Say a partner is down on Monday, answers with an error on Tuesday, and is down again on Wednesday. The second outage
   // gets a whole `retry.maxUnavailable` too, so Tuesday's failure removes the start of the first.
   const remove = attempt !== undefined && failure.action !== 'wait' ? ['unavailableSince'] : [];
+  if (!hasTimedOut) remove.push('timingOutSince');
   return updateFailureRow(delivery, set as unknown as Row, { when, remove });
 }
 

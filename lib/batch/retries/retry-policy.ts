@@ -8,7 +8,7 @@ import {
 } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/resources.ts';
 import type { SettingNames } from '../../core/setting-names.ts';
-import { type Duration, formatDuration, hours, minutes, seconds } from '../../core/time.ts';
+import { type Duration, formatDuration, hours, min, minutes, seconds } from '../../core/time.ts';
 
 /** How often a failed message is retried, and after which delays. */
 export interface RetrySettings {
@@ -36,7 +36,8 @@ export interface RetrySettings {
    * database or AWS. After that, each failure counts towards `maxAttempts`. Lanekeeper's own requests, such as those of
    * `job.writeFile` and `jobs.submit`, wait without this limit.
    *
-   * It counts from the first such error, and starts again after `retryLater`.
+   * It counts from the first such error, and starts again after `retryLater`. Running out of time is an outage too, but
+   * for at most an hour.
    *
    * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` must be higher.
    *
@@ -94,4 +95,17 @@ export function resolveRetryPolicy(
   if (limits !== undefined && maxUnavailable > hours(24))
     assertRules([unavailableRule(maxUnavailable, limits)]);
   return { maxAttempts, baseDelay, maxDelay, maxUnavailable, classify };
+}
+
+/**
+ * Decides whether work that has kept timing out for this long still counts as waiting in an outage.
+ *
+ * A partner that hangs looks just like work that is too slow. The first calls for patience, but the second never
+ * succeeds, and must not hold up its group for a day.
+ */
+export function isTimeoutAnOutage(
+  timingOutFor: Duration,
+  { maxUnavailable }: RetryPolicy,
+): boolean {
+  return timingOutFor < min(maxUnavailable, hours(1));
 }

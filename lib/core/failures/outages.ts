@@ -52,7 +52,7 @@ function isServerDown(error: ErrorFields): boolean {
   // gRPC, which the clients of Google Cloud use, begins the message with its status.
   return (
     outageStatuses.includes(status ?? statusCode) ||
-    /^14 UNAVAILABLE: /.test(String(error['message']))
+    /^(14 UNAVAILABLE|16 UNAUTHENTICATED): /.test(String(error['message']))
   );
 }
 
@@ -66,16 +66,16 @@ function isDatabaseDown({ name, code, errorCode, originalCode, message }: ErrorF
   );
 }
 
-/** Codes and names for a lost connection, a restart, a failover, an overload and a conflict of two transactions. */
+/** Codes and names for a lost connection, a restart, a failover, an overload, an old password and a conflict of two transactions. */
 const databaseCodes: readonly RegExp[] = [
   // PostgreSQL: https://www.postgresql.org/docs/current/errcodes-appendix.html
-  /^(08[0P]0\d|53[0-4]00|57P0\d|25006|40001|40P01)$/,
+  /^(08[0P]0\d|53[0-4]00|57P0\d|25006|28P01|40001|40P01)$/,
   // Postgres.js
   /^(CONNECTION_CLOSED|(CONNECT|QUEUE)_TIMEOUT)$/,
   // MySQL
-  /^(PROTOCOL_CONNECTION_LOST|ER_(CON_COUNT_ERROR|TOO_MANY_USER_CONNECTIONS|SERVER_SHUTDOWN|READ_ONLY_MODE|LOCK_DEADLOCK|LOCK_WAIT_TIMEOUT))$/,
+  /^(PROTOCOL_CONNECTION_LOST|ER_(ACCESS_DENIED_ERROR|CON_COUNT_ERROR|TOO_MANY_USER_CONNECTIONS|SERVER_SHUTDOWN|READ_ONLY_MODE|LOCK_DEADLOCK|LOCK_WAIT_TIMEOUT))$/,
   // Prisma
-  /^P(1001|1002|1017|2024|2034|2037)$/,
+  /^P(1000|1001|1002|1017|2024|2034|2037)$/,
   // TypeORM, in a transaction that has lost its connection between two statements
   /^QueryRunnerAlreadyReleasedError$/,
   // MongoDB, Sequelize and ioredis
@@ -89,5 +89,5 @@ const databaseMessages: readonly RegExp[] = [
   // Knex, Prisma and MySQL
   /^Knex: Timeout acquiring a connection|Can't reach database server at|Unable to start a transaction in the given time|running with the --(super-)?read-only option/,
   // Redis and its clients
-  /^((LOADING|READONLY|CLUSTERDOWN|MASTERDOWN) |Socket closed unexpectedly|The client is offline|Connection is closed\.$)/,
+  /^((LOADING|READONLY|CLUSTERDOWN|MASTERDOWN|WRONGPASS) |Socket closed unexpectedly|The client is offline|Connection is closed\.$)/,
 ];

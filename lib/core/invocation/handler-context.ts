@@ -150,10 +150,11 @@ async function runAndCatch<T>(work: () => Promise<T>): Promise<RunResult<T>> {
   }
 }
 
-export function timeoutFailure(context?: MessageContext): Failure {
+export function timeoutFailure(context?: MessageContext, cause?: unknown): Failure {
   return transient(
     'timed-out',
     `the handler was still running when its time was up${explainSharedTime(context)}`,
+    { cause },
   );
 }
 

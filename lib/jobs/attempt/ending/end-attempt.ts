@@ -1,5 +1,5 @@
 import { type CompleteAnswer, isAnswer, type RetryLaterAnswer } from '../../../batch/answers.ts';
-import type { RetryPolicy } from '../../../batch/retries/retry-policy.ts';
+import { isTimeoutAnOutage, type RetryPolicy } from '../../../batch/retries/retry-policy.ts';
 import { assertNever } from '../../../core/assert-never.ts';
 import { classifyError } from '../../../core/failures/classify-error.ts';
 import { findOwnFailure } from '../../../core/failures/classify-own-error.ts';
@@ -54,7 +54,7 @@ export interface RetryEnding {
    * - `hand-back`: the worker had to stop `run`, for example because it shuts down.
    * - `request`: `run` returned `retryLater(…)`, a notification arrived just before the job began to wait, or the
    *   job has to join a `limit` first.
-   * - `outage`: AWS or another system is down.
+   * - `outage`: AWS or another system is down, or `run` has been timing out for less than an hour.
    */
   readonly cause: 'failure' | 'interruption' | 'late-start' | 'hand-back' | 'request' | 'outage';
   readonly failure: Failure;
@@ -78,14 +78,21 @@ export function decideEnding(
       return run.value.kind === 'returned' ? decideByAnswer(run.value, attempt) : run.value;
     case 'threw':
       return decideByError(run.error, attempt, retry);
-    case 'timed-out': {
-      const failure = jobTimeoutFailure(attempt);
-      if (attempt.context.isLateStart) return { kind: 'retry', cause: 'late-start', failure };
-      return giveUpSteps(decideAfterFailure(failure, attempt.job, retry), attempt);
-    }
+    case 'timed-out':
+      return decideAfterTimeout(attempt, retry);
     default:
       return assertNever(run);
   }
+}
+
+function decideAfterTimeout(attempt: AttemptState, retry: RetryPolicy): Ending {
+  const { job, context, backend } = attempt;
+  const failure = jobTimeoutFailure(attempt);
+  if (context.isLateStart) return { kind: 'retry', cause: 'late-start', failure };
+  const now = backend.clock.now();
+  return isTimeoutAnOutage(elapsed(job.firstOutageAt ?? now, now), retry)
+    ? { kind: 'retry', cause: 'outage', failure }
+    : giveUpSteps(decideAfterFailure(failure, job, retry), attempt);
 }
 
 /**
