@@ -26,7 +26,7 @@ import {
   resolveTables,
   resolveTargets,
 } from './settings.ts';
-import { createSqsVisibility, loadSqs, type Sqs } from './sqs/sqs-client.ts';
+import { createRetentionReader, createSqsVisibility, loadSqs, type Sqs } from './sqs/sqs-client.ts';
 import { loadNames } from './stored-names.ts';
 import { createAwsSender } from './targets/targets.ts';
 
@@ -78,6 +78,7 @@ class AwsBackend implements Backend {
   readonly observe: Observer;
   readonly withMetrics = withMetrics;
   readonly findLocal = () => getOpenLocals().at(-1);
+  readonly readRetention = createRetentionReader(() => this.#getSqs());
   readonly readDeployedJobs = async (): Promise<DeployedJobs> => {
     this.#deployedJobs ??= parseDeployedJobs(
       await loadNames(resolveJobs(this.#settings), () => this.bucket),

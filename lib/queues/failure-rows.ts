@@ -87,8 +87,7 @@ export async function saveOutcome(
     return saveFailure(delivery, row, outcome);
   if (!row.isStored) return;
   // The row of a skipped message stays, so that a duplicate of it doesn't run either.
-  if (isAcknowledged(outcome) && row.skipReason === undefined)
-    return commitQuietly(delivery, { ...locateRow(delivery), when: [], kind: 'delete' });
+  if (isAcknowledged(outcome) && row.skipReason === undefined) return deleteFailureRow(delivery);
   // After `retryLater`, the message no longer fails.
   const hasRecovered = isAcknowledged(outcome) || outcome.kind === 'deferred';
   const remove = hasRecovered ? ['failing', 'unavailableSince', 'timingOutSince'] : [];
@@ -153,6 +152,10 @@ export function updateFailureRow(
     ttl: timeToLive(delivery.backend.clock.now(), durations.recordRetention),
   };
   return commitQuietly(delivery, { ...locateRow(delivery), when, kind: 'update', set, remove });
+}
+
+export function deleteFailureRow(delivery: Delivery): Promise<void> {
+  return commitQuietly(delivery, { ...locateRow(delivery), when: [], kind: 'delete' });
 }
 
 function locateRow({ message }: Delivery) {

@@ -27,8 +27,8 @@ export interface DeliverySettings<Body = unknown> {
    * What happens to a message that keeps failing: it has failed permanently, or has used up `retry.maxAttempts`.
    *
    * - `dead-letter` sends it to the dead-letter queue, with the reason, and continues with its group.
-   * - `block` blocks its group and keeps retrying it, until it succeeds, an operator skips it, or the queue's own
-   *   redrive policy applies.
+   * - `block` blocks its group and keeps retrying it, until it succeeds or an operator skips it. It still becomes a
+   *   dead letter when its receives run out, after about ten days, or before SQS would delete it.
    *
    * @default 'dead-letter'
    */
@@ -93,7 +93,7 @@ export function resolveDeliveryPolicy(
   const inbox = resolveInbox(settings.inbox);
   const observe = chooseObserver(backend, settings.observe);
   requireTable(tables.messages, permissions.owner, backend);
-  if (poison === 'dead-letter') requireDeadLetterTarget(backend);
+  requireDeadLetterTarget(backend);
   return {
     permissions,
     backend: overrideBackend(backend, { observe: ignoreObserverErrors(observe) }),

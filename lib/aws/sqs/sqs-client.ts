@@ -1,9 +1,9 @@
-// A function uses SQS only to send a message or to delay one, so this file must import nothing but types from the SDK.
+// A function uses SQS only to send a message or when one fails, so this file must import nothing but types from the SDK.
 // queues.ts has the requests of the command line and the doctor.
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
 import type { Visibility } from '../../core/ports/visibility.ts';
-import { toSeconds } from '../../core/time.ts';
+import { type Duration, seconds, toSeconds } from '../../core/time.ts';
 
 export interface Sqs {
   readonly sdk: typeof SqsSdk;
@@ -17,16 +17,17 @@ export async function loadSqs(
 ): Promise<Sqs> {
   const sdk = await import('@aws-sdk/client-sqs');
   const client = createClient(sdk);
-  const urls = new Map<string, Promise<string>>();
-  return {
-    sdk,
-    client,
-    resolveUrl(urlOrArn) {
-      const url = urls.get(urlOrArn) ?? resolveQueueUrl(client, urlOrArn);
-      urls.set(urlOrArn, url);
-      url.catch(() => urls.delete(urlOrArn));
-      return url;
-    },
+  return { sdk, client, resolveUrl: cacheByQueue((urlOrArn) => resolveQueueUrl(client, urlOrArn)) };
+}
+
+/** Makes a function read each queue only once. Failures are not cached. */
+function cacheByQueue<T>(read: (queue: string) => Promise<T>): (queue: string) => Promise<T> {
+  const results = new Map<string, Promise<T>>();
+  return (queue) => {
+    const result = results.get(queue) ?? read(queue);
+    results.set(queue, result);
+    result.catch(() => results.delete(queue));
+    return result;
   };
 }
 
@@ -44,6 +45,21 @@ export async function readQueueUrl(
   const { GetQueueUrlCommand } = await import('@aws-sdk/client-sqs');
   const command = new GetQueueUrlCommand({ QueueName: name, QueueOwnerAWSAccountId: account });
   return (await sqs.send(command)).QueueUrl ?? '';
+}
+
+/** Every function with an event source mapping has `sqs:GetQueueAttributes`, because Lambda polls with its role. */
+export function createRetentionReader(
+  getSqs: () => Promise<Sqs>,
+): (queueArn: string) => Promise<Duration> {
+  return cacheByQueue(async (queueArn) => {
+    const { sdk, client, resolveUrl } = await getSqs();
+    const command = new sdk.GetQueueAttributesCommand({
+      QueueUrl: await resolveUrl(queueArn),
+      AttributeNames: ['MessageRetentionPeriod'],
+    });
+    const { Attributes } = await client.send(command);
+    return seconds(Number(Attributes?.MessageRetentionPeriod));
+  });
 }
 
 /** Creates the {@link Visibility} for SQS. It throws the SDK's error if a whole request fails. */

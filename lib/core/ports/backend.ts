@@ -27,6 +27,8 @@ export interface Backend {
   readonly withMetrics?: ((observe: Observer) => Observer) | undefined;
   /** The limits of the function and its queue, if they are known. */
   readonly functionLimits?: FunctionLimits | undefined;
+  /** Returns how long a queue keeps its messages. Only `onAws` sets this. @internal */
+  readonly readRetention?: ((queueArn: string) => Promise<Duration>) | undefined;
   /** Returns the newest open environment of `startLocal`, which clients then use. Only `onAws` sets this. @internal */
   readonly findLocal?: (() => OpenLocal | undefined) | undefined;
   /** Tells the relay, the timer and the cleanup about the deployed jobs, since they load no definitions. */
@@ -81,6 +83,7 @@ export function overrideBackend(
     random: backend.random,
     observe: observe ?? backend.observe,
     withMetrics: backend.withMetrics,
+    readRetention: backend.readRetention,
     readDeployedJobs: readDeployedJobs ?? backend.readDeployedJobs,
   };
 }

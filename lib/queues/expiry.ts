@@ -1,0 +1,43 @@
+// SQS deletes a message at the end of its queue's retention period, without a trace. Limiting each wait doesn't prevent that:
+// 1. A customer's host is gone, and 50 messages of that customer are in the queue.
+// 2. The first waits for a day and becomes a dead letter. Only then does the second begin its own day.
+// 3. After 14 days, SQS deletes all that have not had their turn.
+//
+// So in the last seventh of the period, two days by default, a message gets only one try. That leaves time for those behind it.
+
+import { sendToDeadLetterQueue } from '../batch/retries/dead-letter.ts';
+import type { Outcome } from '../batch/run-batch.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
+import { sqsMaximum } from '../core/resources/queue-limits.ts';
+import { add, type Duration, elapsed, formatDuration, multiply, zero } from '../core/time.ts';
+import { deleteFailureRow } from './failure-rows.ts';
+import type { Delivery } from './process-message.ts';
+
+/** Dead-letters a message whose next try would come too close to its expiry, whatever `poison` says. Never throws. */
+export async function preventExpiry(delivery: Delivery, outcome: Outcome): Promise<Outcome> {
+  const { backend, message } = delivery;
+  if (outcome.kind !== 'failed' && outcome.kind !== 'deferred') return outcome;
+  // Such a message was interrupted, for example by a shutdown, so it has not had its try.
+  if (outcome.kind === 'failed' && outcome.failure.action === 'retry-uncounted') return outcome;
+
+  const retention = await findRetention(delivery);
+  const age = message.sentAt ? elapsed(message.sentAt, backend.clock.now()) : zero;
+  if (add(age, outcome.delay ?? zero) < multiply(retention, 6 / 7)) return outcome;
+  const failure = outcome.kind === 'failed' ? outcome.failure : expiryFailure(retention);
+  const end = await sendToDeadLetterQueue(delivery, failure).catch(() => outcome);
+  if (end.kind === 'dead-lettered') await deleteFailureRow(delivery);
+  return end;
+}
+
+/** Asks SQS, because synthesis can't see the settings of an imported queue, and SQS's default is only 4 days. */
+async function findRetention({ backend, message }: Delivery): Promise<Duration> {
+  const actual = await backend.readRetention?.(message.record.eventSourceARN).catch(() => {});
+  return actual ?? backend.functionLimits?.retention ?? sqsMaximum.retention;
+}
+
+function expiryFailure(retention: Duration): Failure {
+  return fatal(
+    'waited-too-long',
+    `the message still has to wait, but its queue deletes it after ${formatDuration(retention)}. Redrive it when it can run, or use a job for such long waits`,
+  );
+}
