@@ -127,6 +127,6 @@ export function planVisibility(
   return [head, ...rest].map((message, index) => buildChange(message, delays[index] ?? delay));
 }
 
-function buildChange({ record }: Message<string>, delay: Duration): VisibilityChange {
-  return { receiptHandle: record.receiptHandle, timeout: min(delay, longestDelay) };
+function buildChange({ record, groupId }: Message<string>, delay: Duration): VisibilityChange {
+  return { receiptHandle: record.receiptHandle, timeout: min(delay, longestDelay), groupId };
 }

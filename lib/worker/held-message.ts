@@ -1,4 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
+import { parseSqsRecord } from '../batch/sqs-messages.ts';
 import type { EntryResult } from '../core/ports/receiver.ts';
 import { durations } from '../core/resources/resources.ts';
 import {
@@ -73,12 +74,6 @@ export class HeldMessage {
     await this.#extension;
   }
 
-  /** Returns a message that has not run to its queue. */
-  async giveBack(delay: Duration): Promise<EntryResult> {
-    await this.stopExtending();
-    return this.hideFor(delay);
-  }
-
   /** Makes the message return after `delay`, or earlier if SQS's limit of 12 hours since the receive demands it. */
   async hideFor(delay: Duration): Promise<EntryResult> {
     const { clock, times, visibilityChanges } = this.#poller;
@@ -88,7 +83,8 @@ export class HeldMessage {
     const limit = (durations.maxVisibilityTimeout - 2 * times.lease) as Duration;
     const timeout = min(delay, elapsed(clock.now(), addDuration(this.#receivedAt, limit)));
     const { receiptHandle } = this.record;
-    return visibilityChanges.add({ receiptHandle, timeout }, () => this.#shouldRetry());
+    const { groupId } = parseSqsRecord(this.record);
+    return visibilityChanges.add({ receiptHandle, timeout, groupId }, () => this.#shouldRetry());
   }
 
   delete(): Promise<EntryResult> {

@@ -85,6 +85,7 @@ function createPoller(worker: WorkerState, queue: WorkerQueue): Poller {
     }),
     visibilityChanges: new RequestBatcher({
       send: (changes) => queue.receiver.changeVisibility(changes),
+      findGroup: ({ groupId }) => groupId,
       onError: (error) => reportFailedRequest(poller, 'change-visibility', error),
       waitBeforeRetry,
     }),

@@ -6,6 +6,8 @@ export const maxMessagesPerRequest = 10;
 
 interface BatcherSettings<Entry> {
   send(entries: readonly Entry[]): Promise<readonly EntryResult[]>;
+  /** Adjacent entries of one group share a request. @default no entry has a group */
+  findGroup?(entry: Entry): string | undefined;
   onError(error: unknown): void;
   waitBeforeRetry(): Promise<void>;
 }
@@ -43,7 +45,7 @@ export class RequestBatcher<Entry> {
     // Entries that are added at this same moment join the first request.
     await Promise.resolve();
     while (this.#pending.length > 0) {
-      const batch = this.#pending.splice(0, maxMessagesPerRequest);
+      const batch = this.#pending.splice(0, this.#countNextEntries());
       const results = await this.#send(batch.map(({ entry }) => entry));
       const retries: PendingEntry<Entry>[] = [];
       for (const [index, pending] of batch.entries()) {
@@ -55,6 +57,16 @@ export class RequestBatcher<Entry> {
       if (retries.length > 0) await this.#settings.waitBeforeRetry();
     }
     this.#isSending = false;
+  }
+
+  /** If a full request would end in the middle of a group, that group waits for the next one. */
+  #countNextEntries(): number {
+    const groups = this.#pending
+      .slice(0, maxMessagesPerRequest + 1)
+      .map(({ entry }) => this.#settings.findGroup?.(entry));
+    const cutGroup = groups[maxMessagesPerRequest];
+    const start = cutGroup === undefined ? 0 : groups.indexOf(cutGroup);
+    return start > 0 ? start : maxMessagesPerRequest;
   }
 
   async #send(entries: readonly Entry[]): Promise<readonly EntryResult[]> {

@@ -34,6 +34,7 @@ import {
   readMaxReceiveCount,
   readQueueAttributes,
 } from './queues.ts';
+import { toVisibilityEntries } from './sqs-client.ts';
 
 type ReceiverClock = Pick<Clock, 'now' | 'sleep'>;
 
@@ -131,11 +132,7 @@ class SqsReceiver implements Receiver {
   }
 
   async changeVisibility(changes: readonly VisibilityChange[]): Promise<readonly EntryResult[]> {
-    const Entries = changes.map(({ receiptHandle, timeout }, index) => ({
-      Id: String(index),
-      ReceiptHandle: receiptHandle,
-      VisibilityTimeout: toSeconds(timeout),
-    }));
+    const Entries = toVisibilityEntries(this.#url, changes);
     const response = await this.#sqs
       .send(new ChangeMessageVisibilityBatchCommand({ QueueUrl: this.#url, Entries }))
       .catch(explainReceiverError('ChangeMessageVisibility', this.#url));

@@ -2,8 +2,9 @@
 // queues.ts has the requests of the command line and the doctor.
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
-import type { Visibility } from '../../core/ports/visibility.ts';
+import type { Visibility, VisibilityChange } from '../../core/ports/visibility.ts';
 import { type Duration, seconds, toSeconds } from '../../core/time.ts';
+import { emulatorAccount } from '../emulators.ts';
 
 export interface Sqs {
   readonly sdk: typeof SqsSdk;
@@ -66,13 +67,9 @@ export function createRetentionReader(
 export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
   return {
     async changeVisibility(queueArn, changes) {
-      const Entries = changes.map(({ receiptHandle, timeout }, index) => ({
-        Id: String(index),
-        ReceiptHandle: receiptHandle,
-        VisibilityTimeout: toSeconds(timeout),
-      }));
       const { sdk, client, resolveUrl } = await getSqs();
       const QueueUrl = await resolveUrl(queueArn);
+      const Entries = toVisibilityEntries(QueueUrl, changes);
       const command = new sdk.ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries });
       const { Successful = [], Failed = [] } = await client.send(command);
       return Entries.map(({ Id }) => {
@@ -82,6 +79,24 @@ export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
       });
     },
   };
+}
+
+/**
+ * Builds the entries of `ChangeMessageVisibilityBatch`. On an emulator, all messages of a group get the timeout of the first.
+ *
+ * We delay the messages behind a failed one a little longer, so that they keep their receives. On LocalStack, that breaks the order:
+ * 1. The first message returns alone, and is hidden again while it runs.
+ * 2. The second becomes visible. SQS holds it back, because its group has a message in flight, but LocalStack delivers it.
+ */
+export function toVisibilityEntries(queueUrl: string, changes: readonly VisibilityChange[]) {
+  const isEmulator =
+    queueUrl.includes(`/${emulatorAccount}/`) || /\/\/[^/]*localstack/.test(queueUrl);
+  return changes.map(({ receiptHandle, timeout, groupId }, index) => {
+    const first =
+      isEmulator && groupId ? changes.find((each) => each.groupId === groupId) : undefined;
+    const VisibilityTimeout = toSeconds(first?.timeout ?? timeout);
+    return { Id: String(index), ReceiptHandle: receiptHandle, VisibilityTimeout };
+  });
 }
 
 /**

@@ -87,9 +87,13 @@ export class Isolation {
     this.#others = batch.filter(({ groupId }) => canReturn(heads.get(groupId)));
     const records = this.#others.map(({ record }) => record);
     this.#delays = spaceOutFollowers(zero, records, maxReceiveCount);
-    const changes = records
+    const changes = this.#others
       .slice(0, maxMessages)
-      .map(({ receiptHandle }, index) => ({ receiptHandle, timeout: this.#delays[index] ?? zero }));
+      .map(({ record: { receiptHandle }, groupId }, index) => ({
+        receiptHandle,
+        groupId,
+        timeout: this.#delays[index] ?? zero,
+      }));
     // If the request fails, the queue's own visibility timeout applies.
     if (changes.length > 0)
       await visibility.changeVisibility(chosen.record.eventSourceARN, changes).catch(() => {});
