@@ -1,5 +1,6 @@
 import type { SQSRecord } from 'aws-lambda';
 import { type Failure, fatal, transient } from '../../core/failures/failure.ts';
+import { sha256 } from '../../core/ids.ts';
 import type { MessageContext } from '../../core/invocation/handler-context.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import {
@@ -136,6 +137,22 @@ const toAsciiJson = (value: object): string =>
     /[\u007f-\uffff]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
+
+/**
+ * Returns a key that all dead letters of one message share. There are several if its batch has crashed after the message
+ * was sent to the dead-letter queue, and before SQS deleted it.
+ *
+ * The group and the body count too, because a handler may copy the attributes of a message to others that it sends.
+ */
+export function identifyOriginal(record: SQSRecord): string {
+  const { MessageDeduplicationId: dedupId = '', MessageGroupId: groupId } = record.attributes;
+  // A message that SQS has moved keeps its id.
+  const fallback = dedupId.startsWith(dedupIdPrefix)
+    ? dedupId.slice(dedupIdPrefix.length)
+    : record.messageId;
+  const { messageId = fallback } = readDeadLetterReason(copyAttributes(record));
+  return sha256(JSON.stringify([messageId, groupId, record.body]));
+}
 
 /** The reason that replaces the old one when a dead letter is sent back to its queue. `isRedriven` recognizes it. */
 export const redrivenReason: string = JSON.stringify({ redriven: true });

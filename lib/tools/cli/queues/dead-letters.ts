@@ -7,7 +7,7 @@ import {
   type Visit,
   visitDeadLetters,
 } from '../../operations/queues/dead-letters.ts';
-import { removeDeadLetters } from '../../operations/queues/redrive.ts';
+import { describeRemoved, removeDeadLetters } from '../../operations/queues/redrive.ts';
 import type { DeadLetterView } from '../../operations/queues/views.ts';
 import {
   type CommandResult,
@@ -126,7 +126,7 @@ async function remove(
       ]),
   });
   explainStop(shell, visit);
-  shell.log(`${pastVerb} ${formatCount(visit.matched, 'dead letter')}`);
+  shell.log(`${pastVerb} ${describeRemoved(visit)}`);
   return 'succeeded';
 }
 
@@ -158,7 +158,11 @@ function showProgress({ progress }: Shell) {
     progress.setDetail(() => `${matched} of ${matched + passedOver} dead letters match`);
 }
 
-function explainStop({ log }: Shell, { matched, stop }: Visit): void {
+function explainStop({ log }: Shell, { count, matched, stop }: Visit): void {
+  if (stop === 'hidden')
+    log(
+      `SQS did not deliver all of about ${formatCount(count, 'dead letter')}, so more may match. One that stays in the queue hides the rest of its group: redrive or purge it first`,
+    );
   if (stop === 'limit')
     log(`stopped at --limit ${matched}, so more dead letters may match. Raise it to include them`);
   if (stop === 'passed-over')

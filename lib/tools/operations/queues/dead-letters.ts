@@ -27,8 +27,11 @@ export interface Visit {
   readonly count: number;
   readonly matched: number;
   readonly passedOver: number;
-  /** Why it ended before the queue did. */
-  readonly stop?: 'limit' | 'passed-over' | undefined;
+  /**
+   * Why it ended before the queue did. With `hidden`, SQS delivered fewer dead letters than it counts: one that stays in a
+   * FIFO queue hides the rest of its group, and so does another reader.
+   */
+  readonly stop?: 'limit' | 'passed-over' | 'hidden' | undefined;
 }
 
 export interface Visitor {
@@ -102,14 +105,16 @@ export async function visitDeadLetters(
     onRemoved?.(letter);
   }
 
+  let unseen = count;
   try {
     for await (const { record, isRepeat } of receiveAll(queues, arn, receiptHandles)) {
       await handle(record, isRepeat);
-      if (selection.id === record.messageId) break;
+      unseen -= Number(!isRepeat);
+      if (selection.id === record.messageId) return counts;
       if (counts.matched === selection.limit) return { ...counts, stop: 'limit' };
       if (counts.passedOver === maxPassedOver) return { ...counts, stop: 'passed-over' };
     }
-    return counts;
+    return unseen > 0 ? { ...counts, stop: 'hidden' } : counts;
   } finally {
     await queues.makeVisible(arn, [...receiptHandles.values()]);
   }
