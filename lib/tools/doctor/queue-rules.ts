@@ -4,7 +4,7 @@ import {
   readMaxReceiveCount,
   toQueueShape,
 } from '../../aws/sqs/queues.ts';
-import { sqsMaximum } from '../../core/resources/queue-limits.ts';
+import { fifoHandlerReceiveCount, sqsMaximum } from '../../core/resources/queue-limits.ts';
 import {
   findDeadLetterProblems,
   findQueueProblems,
@@ -21,6 +21,8 @@ interface Problem {
   readonly text: string;
   /** The attributes that solve the problem. */
   readonly fix: QueueAttributes;
+  /** @default 'error' */
+  readonly level?: Finding['level'];
 }
 
 export interface HandlerSettings extends QueueReader {
@@ -37,7 +39,17 @@ export function checkSourceQueue(
   return report(queue, [
     ...problems.map((found) => addFix(found, attributes)),
     ...findRedriveProblems(attributes, reader, queue.id.endsWith('.fifo')),
+    ...(reader.kind === 'fifo-handler' ? warnOfFewReceives(attributes) : []),
   ]);
+}
+
+/** A `fifoHandler` uses up a receive with each try, also while its partner is down. */
+function warnOfFewReceives(attributes: QueueAttributes): readonly Problem[] {
+  const count = readMaxReceiveCount(attributes);
+  if (count >= fifoHandlerReceiveCount) return [];
+  const text = `has a maxReceiveCount of only ${count}, so a short outage turns good messages into dead letters. Raise it to at least ${fifoHandlerReceiveCount}`;
+  const fix = redriveTo(findDeadLetterArn(attributes), fifoHandlerReceiveCount);
+  return [{ code: 'queue-few-receives', text, fix, level: 'warning' }];
 }
 
 /** `source` has the attributes of the queue whose dead letters it takes. */
@@ -126,12 +138,12 @@ export function checkSubscribedQueue(
 }
 
 function report(queue: Resource, problems: readonly Problem[]): readonly Finding[] {
-  return problems.map(({ code, text, fix }) => {
+  return problems.map(({ code, text, fix, level }) => {
     const command = formatAwsCommand('sqs set-queue-attributes', {
       'queue-url': formatQueueUrl(queue.id),
       attributes: fix,
     });
-    return createFinding(queue, code, `${text}: ${command}`);
+    return createFinding(queue, code, `${text}: ${command}`, level);
   });
 }
 
