@@ -121,24 +121,32 @@ function saveFailure(
     blocksGroup: blocksGroup ?? false,
     receiptHandles: records.map(({ receiptHandle }) => receiptHandle),
   };
-  const hasTimedOut = failure.code === 'timed-out';
-  const set = {
-    failing,
-    failures: attempt ?? row.failures,
-    crashes: row.crashes,
-    ...(failure.action === 'wait' && { unavailableSince: row.unavailableSince ?? now }),
-    ...(hasTimedOut && { timingOutSince: row.timingOutSince ?? now }),
-  };
+  const { starts, remove } = trackOutages(row, { failure, attempt }, now);
+  const set = { ...starts, failing, failures: attempt ?? row.failures, crashes: row.crashes };
   // The count of failures must never go down. Without this condition:
   // 1. Worker A begins the first attempt, and freezes.
   // 2. SQS delivers the message to other workers, which save 3 failures.
   // 3. A wakes up, fails, and saves 1. The message gets two attempts too many.
   const when = [absentOrAtMost('failures', set.failures, { guard: 'failures' })];
+  return updateFailureRow(delivery, set as unknown as Row, { when, remove });
+}
+
+/** Returns the start times of the outages that go on with this failure, and the fields of those that it ends. */
+function trackOutages(
+  { unavailableSince, timingOutSince }: FailureRow,
+  { failure, attempt }: { readonly failure: Failure; readonly attempt: number | undefined },
+  now: Instant,
+) {
+  if (failure.action === 'wait')
+    return { starts: { unavailableSince: unavailableSince ?? now }, remove: ['timingOutSince'] };
+  if (failure.code === 'timed-out')
+    return { starts: { timingOutSince: timingOutSince ?? now }, remove: [] };
   // Say a partner is down on Monday, answers with an error on Tuesday, and is down again on Wednesday. The second outage
   // gets a whole `retry.maxUnavailable` too, so Tuesday's failure removes the start of the first.
-  const remove = attempt !== undefined && failure.action !== 'wait' ? ['unavailableSince'] : [];
-  if (!hasTimedOut) remove.push('timingOutSince');
-  return updateFailureRow(delivery, set as unknown as Row, { when, remove });
+  return {
+    starts: {},
+    remove: attempt === undefined ? [] : ['unavailableSince', 'timingOutSince'],
+  };
 }
 
 /** An operator may save `skipReason` while the message runs. A put would erase that, so this sets only its own fields. */

@@ -35,6 +35,8 @@ describe('when the system clock is set back', () => {
     const lambdaContext = contextWithTimeLeft(60_000);
     const invocationScope = new LambdaInvocationScope(lambdaContext, clock);
     const parent = createMessageContext({
+      sharesInvocation: () => false,
+      abandon() {},
       lambdaContext,
       invocationScope,
       clock,

@@ -22,12 +22,17 @@ function startBatch(concurrency: number, ...ids: string[]) {
   const backend = new QueueBackend(clock);
   const resolvers = new Map<string, (outcome: Outcome) => void>();
   const policy = resolveBatchPolicy({ concurrency }, backend);
-  const unacknowledged = runBatch(policy, contextWithTimeLeft(10_000), {
-    messages: ids,
-    orderKey: (id) => id.slice(0, -1),
-    describe: (id) => parseSqsRecord(sqsRecord(id)),
-    process: (id) => new Promise((resolve) => resolvers.set(id, resolve)),
-  });
+  const unacknowledged = runBatch(
+    policy,
+    contextWithTimeLeft(10_000),
+    {
+      messages: ids,
+      orderKey: (id) => id.slice(0, -1),
+      describe: (id) => parseSqsRecord(sqsRecord(id)),
+      process: (id) => new Promise((resolve) => resolvers.set(id, resolve)),
+    },
+    (messages) => messages,
+  );
   return {
     clock,
     unacknowledged,
