@@ -20,9 +20,12 @@ const prepareStart = (value: unknown, maxAttempts = 4) => {
   vi.stubEnv('LANEKEEPER_FUNCTION', typeof value === 'string' ? value : JSON.stringify(value));
   vi.stubEnv('AWS_REGION', 'eu-west-1');
   vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages"}');
+  vi.stubEnv(
+    'LANEKEEPER_TARGETS',
+    '{"dead-letters":"arn:aws:sqs:eu-west-1:123456789012:dead.fifo"}',
+  );
   const retry = { maxAttempts };
-  return () =>
-    createQueueHandler({ parse: String, handle: async () => {}, retry, poison: 'block' }, onAws());
+  return () => createQueueHandler({ parse: String, handle: async () => {}, retry }, onAws());
 };
 
 describe('the limits of a function on AWS', () => {

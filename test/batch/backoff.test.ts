@@ -93,7 +93,7 @@ describe('a message that always fails', () => {
     expect(dead).toEqual(['a1']);
   });
 
-  it('takes the rest of its group along to the dead-letter queue if there is no backoff', async () => {
+  it('takes the rest of its group in the batch along to the dead-letter queue if there is no backoff', async () => {
     const { runs, dead } = await run({ work, hasBackoff: false });
 
     expect(runs).toEqual({ a1: tenRuns.map((_, index) => index * 360), b1: [0] });

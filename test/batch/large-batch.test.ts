@@ -24,7 +24,7 @@ async function runStandardBatch(length: number, timeLeft: number, latency: numbe
     await clock.sleep(ms(latency));
     return 'hidden';
   });
-  const settings = { parse: String, handle: () => clock.sleep(seconds(0.5)) };
+  const settings = { parse: String, margin: seconds(2), handle: () => clock.sleep(seconds(0.5)) };
   const handler = createQueueHandler(settings, new QueueBackend(clock, { visibility }));
   const Records = Array.from({ length }, (_, i) => sqsRecord(`P${i}`, { queue: standardQueue }));
   const result = handler({ Records }, contextWithTimeLeft(timeLeft)).then((response) => ({

@@ -64,6 +64,7 @@ describe('a handler that ends after the response', () => {
     const handler = createQueueHandler(
       {
         parse,
+        retry: { maxUnavailable: ms(0) },
         handle: ({ attempt }) => {
           attempts.push(attempt);
           return attempt === 1 ? forever() : Promise.resolve(undefined);

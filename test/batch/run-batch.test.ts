@@ -3,6 +3,7 @@ import { resolveBatchPolicy } from '../../lib/batch/options.ts';
 import { type Outcome, runBatch } from '../../lib/batch/run-batch.ts';
 import { parseSqsRecord } from '../../lib/batch/sqs-messages.ts';
 import { transient } from '../../lib/core/failures/failure.ts';
+import { seconds } from '../../lib/core/time.ts';
 import {
   advanceTo,
   contextWithTimeLeft,
@@ -21,7 +22,7 @@ function startBatch(concurrency: number, ...ids: string[]) {
   const clock = createTestClock();
   const backend = new QueueBackend(clock);
   const resolvers = new Map<string, (outcome: Outcome) => void>();
-  const policy = resolveBatchPolicy({ concurrency }, backend);
+  const policy = resolveBatchPolicy({ concurrency, margin: seconds(2) }, backend);
   const unacknowledged = runBatch(
     policy,
     contextWithTimeLeft(10_000),

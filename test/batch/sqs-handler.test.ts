@@ -16,13 +16,14 @@ import {
 } from '../support/sqs-events.ts';
 
 const done: Outcome = { kind: 'done' };
+const margin = milliseconds(2_000);
 
 describe('an SQS handler', () => {
   it('fails a message that is still running when the response is due, and defers the rest of its group', async () => {
     const clock = createTestClock();
     const backend = new QueueBackend(clock);
     const handler = createSqsHandler(
-      {},
+      { margin },
       backend,
       () =>
         ({ id }) =>
@@ -45,12 +46,16 @@ describe('an SQS handler', () => {
   it('leaves time for its own writes between the grace period and the response', async () => {
     const clock = createTestClock();
     const seen: unknown[] = [];
-    const handler = createSqsHandler({}, new QueueBackend(clock), () => async (_, context) => {
-      const result = await runWithDeadline(context, () => new Promise(() => {}));
-      seen.push(result.kind, context.isOpen(), clock.now());
-      await clock.sleep(milliseconds(400));
-      return done;
-    });
+    const handler = createSqsHandler(
+      { margin },
+      new QueueBackend(clock),
+      () => async (_, context) => {
+        const result = await runWithDeadline(context, () => new Promise(() => {}));
+        seen.push(result.kind, context.isOpen(), clock.now());
+        await clock.sleep(milliseconds(400));
+        return done;
+      },
+    );
 
     const response = handler(sqsEvent('A1'), contextWithTimeLeft(10_000));
     await advanceTo(clock, 10_000);
@@ -101,7 +106,8 @@ describe('an SQS handler', () => {
 });
 
 describe('runWithDeadline', () => {
-  const createContext = (timedOut: Promise<void>) => ({ timedOut }) as MessageContext;
+  const createContext = (timedOut: Promise<void>) =>
+    ({ timedOut, abandon(_) {} }) as MessageContext;
 
   it('stops waiting at the timeout, and ignores a later rejection', async () => {
     let fail = (_: Error): void => {};

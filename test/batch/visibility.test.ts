@@ -36,7 +36,11 @@ describe('the visibility timeouts of a stopped group', () => {
     ],
   ])('%s', (_, outcome, timeouts) => {
     expect(planVisibility({ head, outcome, rest }, 1_000)).toEqual(
-      timeouts.map((timeout, index) => ({ receiptHandle: `handle-A${index + 1}`, timeout })),
+      timeouts.map((timeout, index) => ({
+        receiptHandle: `handle-A${index + 1}`,
+        timeout,
+        groupId: 'A',
+      })),
     );
   });
 });

@@ -3,8 +3,8 @@ import { hours, httpFailure, seconds } from '../../lib/index.ts';
 
 describe('httpFailure', () => {
   it.each([
-    { statuses: [202, 408, 409, 423, 425, 429, 502, 503, 504, 522, 524, 529], action: 'wait' },
-    { statuses: [302, 401, 407, 421, 424, 460, 499, 500, 501, 505], action: 'retry' },
+    { statuses: [202, 401, 408, 409, 423, 425, 429, 502, 503, 504, 522, 524, 529], action: 'wait' },
+    { statuses: [302, 407, 421, 424, 460, 499, 500, 501, 505], action: 'retry' },
     { statuses: [400, 402, 403, 404, 410, 412, 413, 422, 451], action: 'give-up' },
   ])('gives $statuses the action $action', ({ statuses, action }) => {
     for (const status of statuses)

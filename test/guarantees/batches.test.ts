@@ -62,7 +62,8 @@ async function runInterleaved(
       return ends[plan.find(({ name }) => name === id)?.end ?? 'done'](context);
     },
   });
-  const handler = createHandler(orders, { ...local.backend, visibility });
+  const sender = { ...local.backend.sender, knows: () => true };
+  const handler = createHandler(orders, { ...local.backend, visibility, sender });
   const response = await scheduler.waitFor(handler({ Records: plan.map(toRecord) }, {} as Context));
   const failed = response.batchItemFailures.map(({ itemIdentifier }) => itemIdentifier);
   const acknowledged = plan.map(({ name }) => name).filter((name) => !failed.includes(name));

@@ -16,6 +16,7 @@ import { receiverContract } from '../support/contract/receiver.contract.ts';
 import { storeContract } from '../support/contract/store.contract.ts';
 import { visibilityContract } from '../support/contract/visibility.contract.ts';
 import { testTime } from '../support/job-rows.ts';
+import { advanceTo } from '../support/sqs-events.ts';
 import { TestWorker } from '../support/worker.ts';
 
 visibilityContract('queues in memory', async () => {
@@ -38,6 +39,7 @@ visibilityContract('queues in memory', async () => {
     delete: async (handle) => {
       queue.delete(handle);
     },
+    wait: (duration) => advanceTo(clock, clock.now() + duration),
   };
 });
 

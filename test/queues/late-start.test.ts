@@ -11,6 +11,8 @@ const createHandler = (reaction: (typeof reactions)[number]) => (backend: Backen
     {
       parse: Number,
       concurrency: 1,
+      // Otherwise no timeout of the first hour would count.
+      retry: { maxUnavailable: seconds(0) },
       async handle({ body }, { signal }) {
         await backend.clock.sleep(seconds(body), reaction === 'ignores it' ? undefined : signal);
         if (reaction === 'throws its reason') signal.throwIfAborted();

@@ -58,7 +58,7 @@ export function createTestBackend() {
     },
     visibility: {
       async changeVisibility(_queue: string, messages: readonly VisibilityChange[]) {
-        hidden.push(...messages);
+        hidden.push(...messages.map(({ receiptHandle, timeout }) => ({ receiptHandle, timeout })));
         return messages.map(() => 'hidden' as const);
       },
     },

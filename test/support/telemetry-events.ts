@@ -48,6 +48,7 @@ export const sampleEvents: {
   'message-not-started': { ...message, kind: 'message-not-started', behind: undefined },
   'not-found-retried': { ...message, kind: 'not-found-retried', attempt: 2, failure },
   'batch-split': { kind: 'batch-split', ...message, size: 3, failure },
+  'process-ended': { kind: 'process-ended', at: message.at, failure },
   'queue-request-failed': {
     kind: 'queue-request-failed',
     at: message.at,

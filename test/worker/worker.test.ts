@@ -286,7 +286,7 @@ describe('a shutdown', () => {
     test.worker.stop();
   }
 
-  it('lets running work finish, and returns waiting messages at once', async () => {
+  it('lets running work finish, and then returns the rest of its group', async () => {
     const test = new TestWorker();
     await stopWhileRunning(
       test,
@@ -295,7 +295,7 @@ describe('a shutdown', () => {
     await test.advance(20);
 
     expect(test.log).toEqual(['A1 at 0', 'stopped at 20']);
-    expect(test.visibleAt()).toEqual({ A2: 0 });
+    expect(test.visibleAt()).toEqual({ A2: 20 });
     expect(test.clock.next()).toBeUndefined();
   });
 
@@ -323,7 +323,7 @@ describe('a shutdown', () => {
       await test.advance(30);
 
       expect(test.log).toEqual(['A1 at 0', 'shutdown at 25', `stopped at ${end}`]);
-      expect(test.visibleAt()).toEqual({ A1: end, A2: 0 });
+      expect(test.visibleAt()).toEqual({ A1: end, A2: end + 3 });
       expect(test.worker.hasAbandonedWork()).toBe(work === hang);
     },
   );
@@ -334,7 +334,7 @@ describe('a shutdown', () => {
     await test.advance(30);
 
     expect(test.log).toEqual(['stopped at 28']);
-    expect(test.visibleAt()).toEqual({ A1: 28, A2: 0 });
+    expect(test.visibleAt()).toEqual({ A1: 28, A2: 31 });
   });
 
   it('fires the signal at once if it is requested again', async () => {

@@ -1,7 +1,9 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
 import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { days } from '../../../lib/index.ts';
 import { senderContract } from '../../support/contract/sender.contract.ts';
 import { standardQueueContract } from '../../support/contract/standard-queue.contract.ts';
 import { visibilityContract } from '../../support/contract/visibility.contract.ts';
@@ -65,6 +67,12 @@ describe('the adapters of lanekeeper/aws', () => {
     expect(await onAws({ targets: { target } }).sender.countMessages('target')).toBeUndefined();
   });
 
+  it('read how long a queue keeps its messages', async () => {
+    const url = await createFifoQueue({ MessageRetentionPeriod: '172800' });
+
+    expect(await onAws({}).readRetention?.(await readQueueArn(url))).toBe(days(2));
+  });
+
   visibilityContract(
     'SQS',
     async () => {
@@ -93,6 +101,7 @@ describe('the adapters of lanekeeper/aws', () => {
           }));
         },
         delete: async (handle) => void (await deleteMessage(url, handle)),
+        wait: sleep,
       };
     },
     deviations[process.env['TEST_EMULATOR'] ?? ''],

@@ -87,6 +87,7 @@ async function runPlan(all: readonly PlacedRecord[], concurrency: number) {
     return (end === 'done' ? undefined : null) as never;
   }
   const handler = streamHandler({
+    margin: ms(2_000),
     parse: String,
     concurrency,
     handle,
@@ -159,6 +160,7 @@ describe('a stream batch that reaches its deadline', () => {
     const contexts: HandlerContext[] = [];
     const telemetry: string[] = [];
     const handler = streamHandler({
+      margin: ms(2_000),
       parse: String,
       concurrency: 1,
       async handle({ key }, context) {
@@ -196,6 +198,7 @@ describe('a stream batch that reaches its deadline', () => {
     const clock = createTestClock();
     let hasRun = false;
     const handler = streamHandler({
+      margin: ms(2_000),
       async parse(text) {
         await clock.sleep(ms(9_500));
         return text;
@@ -217,6 +220,7 @@ describe('a stream batch that reaches its deadline', () => {
 
   it('is refused if its margin leaves no time', async () => {
     const handler = streamHandler({
+      margin: ms(2_000),
       parse: String,
       handle: async () => {},
       source: 'kafka',

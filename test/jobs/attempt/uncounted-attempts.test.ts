@@ -26,7 +26,7 @@ describe.each([
         await backend.clock.sleep(seconds(input.n), obeysSignal ? signal : undefined);
         signal.throwIfAborted();
       },
-      { retry: { maxAttempts: 1 }, timeout },
+      { retry: { maxAttempts: 1, maxUnavailable: seconds(0) }, timeout },
     );
     const event = createSqsEvent(...(await submitCommands(backend, job, ...names)));
     await advanceUntilSettled(

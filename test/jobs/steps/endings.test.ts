@@ -29,7 +29,8 @@ async function runToEnd({ deliver, backend, row }: Awaited<ReturnType<typeof sub
 }
 
 describe.each<[string, (step: StepContext) => Promise<void>, number, string]>([
-  ['hangs', hang, 2, 'timed-out'],
+  // The first timeout is an outage. The second comes an hour later.
+  ['hangs', hang, 3, 'timed-out'],
   ['hangs until the signal', hangUntilSignal, 100, 'interrupted-too-often'],
   ['stays unavailable', () => Promise.reject(unavailable('down', 'it is down')), 26, 'down'],
 ])('a step that %s', (_, run, tries, code) => {
@@ -77,14 +78,14 @@ describe('a job that runs out of time', () => {
     expect(await runToEnd(await submitSteps(code, limits))).toMatchObject({
       failure: { code: 'timed-out' },
     });
-    expect(refund).toHaveBeenCalledTimes(2);
+    expect(refund).toHaveBeenCalledTimes(3);
   });
 
   it('gets no further attempt if it hangs outside its steps', async () => {
     const code: Code = (job) => job.step('charge', () => 1).then(hang);
 
     expect(await runToEnd(await submitSteps(code, limits))).toMatchObject({
-      generation: 2,
+      generation: 3,
       failure: { code: 'timed-out' },
     });
   });

@@ -19,6 +19,8 @@ export type Outputs = Readonly<
     | 'DeadLettersUrl'
     | 'LogTable'
     | 'CleanupFunction'
+    | 'OverrunFunction'
+    | 'OverrunQueueUrl'
     | 'WorkerFunction'
     | 'WorkerRole',
     string

@@ -59,7 +59,7 @@ describe('"Run it locally"', () => {
 describe('"Call an API that fails"', () => {
   const { charge } = loadExample<{ charge: Job }>('charge.ts');
 
-  it.each([401, 503, connectionRefused])(
+  it.each([401, 403, 503, connectionRefused])(
     'outlasts %s, and always sends the same key',
     async (reply) => {
       const requests = fakeServer(...repeat(reply, 10), Response.json({ accepted: true }));

@@ -1,6 +1,6 @@
 import { describe, expect } from 'vitest';
 import type { Visibility } from '../../../lib/core/ports/visibility.ts';
-import { hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
+import { type Duration, hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
 import { expectDeviations } from './deviations.ts';
 
 interface ReceivedMessage {
@@ -18,6 +18,7 @@ export interface VisibilityFixture {
   /** Receives up to ten messages. */
   receive(): Promise<readonly ReceivedMessage[]>;
   delete(handle: string): Promise<void>;
+  wait(duration: Duration): Promise<void>;
 }
 
 /** The tests that every {@link Visibility} must pass. `open` creates a new queue each time. */
@@ -61,6 +62,21 @@ export function visibilityContract(
       ]);
 
       expect(results).toEqual(['hidden', 'hidden', 'hidden']);
+      expect(bodies(await fixture.receive())).toEqual([]);
+    });
+
+    it('lets no message overtake one that is retried before it, and is hidden again', async () => {
+      const { visibility, queue, ...fixture } = await open();
+      await fixture.send(['A1', 'A2']);
+      const [head, follower] = await fixture.receive();
+      await visibility.changeVisibility(queue, [
+        { ...createChange(head, zero), groupId: 'A' },
+        { ...createChange(follower, seconds(2)), groupId: 'A' },
+      ]);
+      expect(bodies(await fixture.receive())[0]).toBe('A1');
+
+      await fixture.wait(seconds(4));
+
       expect(bodies(await fixture.receive())).toEqual([]);
     });
 

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll } from 'vitest';
 import { sizeLimits } from '../../../lib/core/resources/resources.ts';
 import { planQueue } from '../../../lib/plan/topology.ts';
@@ -46,5 +47,6 @@ visibilityContract(name, async () => {
     receive: async () =>
       queue.receive(10).map(({ body, receiptHandle }) => ({ body, handle: receiptHandle })),
     delete: async (handle) => void queue.delete(handle),
+    wait: sleep,
   };
 });

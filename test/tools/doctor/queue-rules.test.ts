@@ -31,9 +31,23 @@ describe('the source queue of a function', () => {
       ...checkDeadLetterQueue(toAttributes(given.deadLetters), queue, attributes, { kind }),
     ];
 
-    expect(findings).toMatchObject(
+    expect(findings.filter(({ level }) => level === 'error')).toMatchObject(
       problem ? [{ message: expect.stringMatching(problem.pattern) }] : [],
     );
+  });
+
+  it.each([
+    [
+      9,
+      [{ level: 'warning', message: expect.stringMatching(/of only 9.*maxReceiveCount\\":10\}/) }],
+    ],
+    [10, []],
+  ])('of a fifoHandler gets a warning below ten receives: %d', (maxReceiveCount, findings) => {
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: 'arn:dead.fifo', maxReceiveCount });
+
+    expect(
+      checkSourceQueue({ ...correct, RedrivePolicy }, queue, { kind: 'fifo-handler' }),
+    ).toMatchObject(findings);
   });
 
   it('of a fifoHandler gets fewer receives if no retention is long enough for them', () => {

@@ -4,6 +4,7 @@ import {
   previewQueueAction,
 } from '../../../lib/tools/operations/queues/actions.ts';
 import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
+import { removeDeadLetters } from '../../../lib/tools/operations/queues/redrive.ts';
 import { startShop } from './queue-shop.ts';
 
 type Shop = ReturnType<typeof startShop>;
@@ -78,6 +79,43 @@ describe('a redrive', () => {
     await shop.work();
 
     expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1'], []]);
+  });
+
+  it('sends the copies of one message once, but not other messages with its body or its attributes', async () => {
+    await using shop = startShop();
+    const { deadLetters } = shop.parts.queueWorkers.get('mails.fifo') ?? {};
+    const letters = [
+      ['first', 'A1'],
+      ['first', 'A1'],
+      ['second', 'A1'],
+      ['first', 'A2'],
+    ];
+    for (const [index, [messageId, name]] of letters.entries()) {
+      const attributes = { lanekeeper: JSON.stringify({ code: 'bad', messageId }) };
+      deadLetters?.send({
+        body: JSON.stringify(name),
+        group: 'A',
+        dedupId: `${index}`,
+        attributes,
+      });
+    }
+
+    const removal = await removeDeadLetters(shop.source, 'redrive', { queue: 'mails', limit: 100 });
+    await shop.work();
+
+    expect(removal).toEqual({ count: 4, matched: 4, passedOver: 0, copies: 1 });
+    expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1', 'A2'], []]);
+  });
+
+  it('says so if dead letters that stay have hidden others from it', async () => {
+    await using shop = startShop();
+    await shop.fail('mails', ...Array.from({ length: 11 }, (_, i) => `A${i}`));
+    const selection = { queue: 'mails', error: 'other', limit: 100 };
+
+    expect(await removeDeadLetters(shop.source, 'redrive', selection)).toMatchObject({
+      passedOver: 10,
+      stop: 'hidden',
+    });
   });
 
   it('keeps a dead letter that its queue does not accept', async () => {

@@ -15,6 +15,7 @@ import {
   RemovalPolicy,
   Stack,
   aws_sns as sns,
+  aws_lambda_event_sources as sources,
   aws_sqs as sqs,
   aws_sns_subscriptions as subscriptions,
 } from 'aws-cdk-lib';
@@ -50,8 +51,7 @@ const lanekeeper = new Lanekeeper(stack, 'Jobs', {
   functionDefaults: { bundling },
   functions: {
     task: small,
-    // A crash then takes no other job with it.
-    fragile: { ...small, batchSize: 1 },
+    fragile: small,
     family: small,
     orders: small,
     listener: small,
@@ -70,21 +70,36 @@ if (lanekeeper.alarms.length === 0) {
 (lanekeeper.function('fragile').node.defaultChild as lambda.CfnFunction).recursiveLoop =
   'Terminate';
 
-const caller = new nodejs.NodejsFunction(stack, 'Caller', {
-  entry: join(import.meta.dirname, 'caller.ts'),
-  runtime: lambda.Runtime.NODEJS_24_X,
-  timeout: Duration.minutes(1),
-  memorySize: 512,
-  logGroup: new logs.LogGroup(stack, 'CallerLogs', { removalPolicy }),
-  bundling: {
-    ...bundling,
-    format: nodejs.OutputFormat.ESM,
-    // Bundled CommonJS packages call `require`, which an ES module lacks.
-    banner: "import{createRequire}from'node:module';const require=createRequire(import.meta.url);",
-    externalModules: ['@aws-sdk/*'],
-  },
-});
+const createFunction = (id: string, file: string, timeout: Duration) =>
+  new nodejs.NodejsFunction(stack, id, {
+    entry: join(import.meta.dirname, file),
+    runtime: lambda.Runtime.NODEJS_24_X,
+    timeout,
+    memorySize: 512,
+    logGroup: new logs.LogGroup(stack, `${id}Logs`, { removalPolicy }),
+    bundling: {
+      ...bundling,
+      format: nodejs.OutputFormat.ESM,
+      // Bundled CommonJS packages call `require`, which an ES module lacks.
+      banner:
+        "import{createRequire}from'node:module';const require=createRequire(import.meta.url);",
+      externalModules: ['@aws-sdk/*'],
+    },
+  });
+
+const caller = createFunction('Caller', 'caller.ts', Duration.minutes(1));
 lanekeeper.grantSubmit(caller, ['task']);
+
+const overrun = createFunction('Overrun', 'overrun.ts', Duration.seconds(20));
+const overrunQueue = new sqs.Queue(stack, 'OverrunQueue', { fifo: true });
+overrun.addEventSource(new sources.SqsEventSource(overrunQueue, { reportBatchItemFailures: true }));
+overrun.addEnvironment('LOG_TABLE', lanekeeper.table('log').tableName);
+overrun.addToRolePolicy(
+  new iam.PolicyStatement({
+    actions: ['dynamodb:UpdateItem'],
+    resources: [lanekeeper.table('log').tableArn],
+  }),
+);
 
 // The checks of permissions make their requests with a worker's own role.
 const worker = lanekeeper.function('task');
@@ -112,6 +127,8 @@ const outputs: Outputs = {
   DeadLettersUrl: deadLetters.queueUrl,
   LogTable: lanekeeper.table('log').tableName,
   CleanupFunction: lanekeeper.function('cleanup').functionName,
+  OverrunFunction: overrun.functionName,
+  OverrunQueueUrl: overrunQueue.queueUrl,
   WorkerFunction: worker.functionName,
   WorkerRole: role.roleArn,
 };

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
+import { GetMetricStatisticsCommand } from '@aws-sdk/client-cloudwatch';
 import { InvokeCommand } from '@aws-sdk/client-lambda';
+import { SendMessageBatchCommand } from '@aws-sdk/client-sqs';
+import { hours } from '../../../../lib/index.ts';
 import { fragile, log } from '../app/definitions.ts';
-import { type Assumption, outlast } from '../assumption.ts';
-import { runCli, submitGroup, waitForSuccess } from '../context.ts';
+import { type Assumption, NotChecked, outlast, waitFor } from '../assumption.ts';
+import { isOnEmulator } from '../clients.ts';
+import { type Context, expectLog, runCli, submitGroup, waitForSuccess } from '../context.ts';
 
 export const functions: readonly Assumption[] = [
   {
@@ -59,4 +63,67 @@ export const functions: readonly Assumption[] = [
       return `The row is absent, and attempt ${generation} finished the job.`;
     },
   },
+  {
+    id: 'exit-after-response',
+    claim:
+      'Lambda accepts a response that the function sends itself before it exits, and starts a new process for the next event',
+    source:
+      'Lambda developer guide, "Using the Lambda runtime API", which does not describe such an exit',
+    code: 'lib/batch/end-process.ts',
+    method:
+      'The second of three messages ignores its signal and times out. Its write must never come, and the first must not be repeated',
+    async check(context) {
+      if (process.env['LANEKEEPER_EMULATOR'] === 'ministack')
+        throw new NotChecked('MiniStack gives a Node.js function no runtime API.');
+      const bodies = ['ordered', 'paid', 'refunded'];
+      const Entries = bodies.map((Id) => ({
+        Id,
+        MessageBody: Id,
+        MessageGroupId: 'ada',
+        MessageDeduplicationId: Id,
+      }));
+      const QueueUrl = context.outputs.OverrunQueueUrl;
+      await context.clients.sqs.send(new SendMessageBatchCommand({ QueueUrl, Entries }));
+      await expectLog(context, 'ignored-signal', bodies);
+      return 'Each message was written once, in order.';
+    },
+  },
+  {
+    id: 'exit-is-no-error',
+    claim: "Such an exit doesn't count in Lambda's `Errors`. No guarantee rests on this",
+    source:
+      'Lambda developer guide, "Types of metrics for Lambda functions", which does not describe this case',
+    code: 'lib/batch/end-process.ts',
+    method: 'Reads the metric of the function of **exit-after-response**',
+    phase: 'last',
+    async check(context) {
+      if (isOnEmulator()) throw new NotChecked('Only AWS can show what it counts.');
+      const { invocations, errors } = await waitFor(context.signal, {
+        what: 'the metrics of two invocations',
+        read: () => countOverrunErrors(context),
+        until: (counts) => counts.invocations >= 2,
+      });
+      const observed = `Lambda counted ${errors} errors in ${invocations} invocations.`;
+      assert.equal(errors, 0, observed);
+      return observed;
+    },
+  },
 ];
+
+/** Lambda adds a 0 or a 1 to `Errors` for each invocation. */
+async function countOverrunErrors({ clients, outputs }: Context) {
+  const { Datapoints = [] } = await clients.cloudWatch.send(
+    new GetMetricStatisticsCommand({
+      Namespace: 'AWS/Lambda',
+      MetricName: 'Errors',
+      Dimensions: [{ Name: 'FunctionName', Value: outputs.OverrunFunction }],
+      StartTime: new Date(Date.now() - hours(2)),
+      EndTime: new Date(),
+      Period: 60,
+      Statistics: ['SampleCount', 'Sum'],
+    }),
+  );
+  const add = (name: 'SampleCount' | 'Sum') =>
+    Datapoints.reduce((sum, point) => sum + (point[name] ?? 0), 0);
+  return { invocations: add('SampleCount'), errors: add('Sum') };
+}
