@@ -8,9 +8,8 @@ import { decidePlainOutcome } from './answers.ts';
 import { type Backoff, checkBackoff, withBackoff } from './backoff.ts';
 import { createBatchProcessor } from './handle-batch.ts';
 import type { MessageCode, MessageHandler } from './message-handler.ts';
-import { type BatchSettings, batchSettingNames } from './options.ts';
+import { type BatchSettings, batchSettingNames, checkHandleFunction } from './options.ts';
 import { type BodyParser, bodyParserNames, checkBodyParser, createParser } from './parse-body.ts';
-import { checkHandleFunction } from './shared-call.ts';
 import { createSqsHandler, type ProcessMessage, type SqsHandler } from './sqs-handler.ts';
 import { completeTestEvent, type Message } from './sqs-messages.ts';
 

@@ -98,12 +98,12 @@ function createUnorderedCall(invocation: Invocation) {
   const inboxIds = new Set<string>();
   const copies = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
   const call = new SharedCall<SQSRecord, Message<unknown>>({
-    candidates: [...byRecord.keys()],
-    async read(record) {
+    records: [...byRecord.keys()],
+    async parse(record) {
       const message = await handler.parse(byRecord.get(record) as Message<string>);
       return message && (await inbox?.isDuplicate(message)) ? undefined : message;
     },
-    admit(record, message) {
+    mayJoin(record, message) {
       if (message === undefined || inbox === undefined) return true;
       const id = inbox.findId(message);
       // If two messages have the same inbox id, the second returns to the queue. By its next receive, the inbox shows
@@ -114,7 +114,7 @@ function createUnorderedCall(invocation: Invocation) {
       return !copies.has(record);
     },
     handleBatch: (messages, context) => handler.handleBatch(messages, context),
-    split: (error, record, size, context) =>
+    onError: (error, record, size, context) =>
       reportSplit(invocation, byRecord.get(record) as Message<string>, { error, size }, context),
   });
   return {

@@ -1,4 +1,10 @@
-import { settingFailure } from '../core/failures/failure.ts';
+// On a standard queue or a stream, `handleBatch` is called once for the whole batch. But run-batch.ts starts each message
+// by itself, and expects an outcome for each. A shared call connects the two:
+// 1. The first message that starts parses all messages, and calls `handleBatch` with them.
+// 2. Messages that start meanwhile wait for that call.
+// 3. Each message takes its own result. If there is none for it, its handler calls `handleBatch` with it alone.
+
+import { splitIntoChunks } from '../core/cursor.ts';
 import { hasTimeLeft, type MessageContext } from '../core/invocation/handler-context.ts';
 import { type BatchResult, requireBatchResults } from './answers.ts';
 
@@ -8,108 +14,104 @@ export interface HandledMessage<Parsed> {
   readonly result: BatchResult;
 }
 
-interface SharedCallSettings<M, Parsed> {
-  /** The messages that may take part, in order. */
-  readonly candidates: readonly M[];
-  /** Parses a message. If it throws or returns `undefined`, the message is left out. */
-  read(message: M): Promise<Parsed | undefined>;
-  /** Chooses among the messages that were read. It is called for each candidate, in order. */
-  admit(message: M, parsed: Parsed | undefined): boolean;
+/** `Raw` is a record as Lambda has delivered it, and `Parsed` the message that the user's code gets for it. */
+interface SharedCallSettings<Raw, Parsed> {
+  /** The records that may share the call, in order. */
+  readonly records: readonly Raw[];
+  /** If it throws, as for an invalid body, or returns `undefined`, as for a duplicate, the record is left out. */
+  parse(record: Raw): Promise<Parsed | undefined>;
+  /**
+   * Can leave out further records, such as those that would overtake an invalid one. So it sees every record, in order,
+   * also those without a message.
+   */
+  mayJoin(record: Raw, message: Parsed | undefined): boolean;
   handleBatch(messages: Parsed[], context: MessageContext): Promise<unknown>;
-  /** Reports that a call for several messages threw. Returns a result for all of them, or nothing to run each alone. */
-  split(error: unknown, first: M, size: number, context: MessageContext): BatchResult | undefined;
+  /**
+   * Called if `handleBatch` has thrown for several messages, which doesn't show who is at fault. Returns one result for
+   * all of them, such as a delay, or nothing to let each run alone.
+   */
+  onError(
+    error: unknown,
+    first: Raw,
+    size: number,
+    context: MessageContext,
+  ): BatchResult | undefined;
 }
 
-/** Reading a message may take a request, and a backend sends this many at a time by default. */
-const maxParallelReads = 50;
+/** Parsing may take a request, and a backend sends this many at a time by default. */
+const maxParallelParses = 50;
 
-/**
- * One call of `handleBatch` across the groups of a batch, for a standard queue or a stream.
- *
- * The first message that starts makes the call for all. Each message is then processed as usual, but takes its result
- * from here. A message without one, for example because the call threw, gets a call of its own from its handler.
- */
-export class SharedCall<M, Parsed> {
-  readonly #settings: SharedCallSettings<M, Parsed>;
-  readonly #candidates: ReadonlySet<M>;
-  readonly #handled = new Map<M, HandledMessage<Parsed>>();
+export class SharedCall<Raw, Parsed> {
+  readonly #settings: SharedCallSettings<Raw, Parsed>;
+  readonly #records: ReadonlySet<Raw>;
+  /** The records that take part in the call, with their messages. */
+  readonly #members = new Map<Raw, Parsed>();
+  readonly #results = new Map<Raw, HandledMessage<Parsed>>();
   #call: Promise<void> | undefined;
-  #running: { members: ReadonlyMap<M, Parsed>; context: MessageContext } | undefined;
+  /** The context in which `handleBatch` is running right now. */
+  #runningIn: MessageContext | undefined;
 
-  constructor(settings: SharedCallSettings<M, Parsed>) {
+  constructor(settings: SharedCallSettings<Raw, Parsed>) {
     this.#settings = settings;
-    this.#candidates = new Set(settings.candidates);
+    this.#records = new Set(settings.records);
   }
 
-  /** Starts the call or waits for it, and returns the message's result. Never throws. */
-  async join(message: M, context: MessageContext): Promise<HandledMessage<Parsed> | undefined> {
-    if (!this.#candidates.has(message)) return undefined;
+  /** Starts the call or waits for it. Returns the record's result, or `undefined` if it must run alone. Never throws. */
+  async join(record: Raw, context: MessageContext): Promise<HandledMessage<Parsed> | undefined> {
+    if (!this.#records.has(record)) return undefined;
     this.#call ??= this.#run(context);
     await this.#call;
-    return this.#handled.get(message);
+    return this.#results.get(record);
   }
 
-  /** Whether a message has a result, or may still get one in time. */
-  hasStarted(message: M): boolean {
-    const running = this.#running;
-    if (running === undefined) return this.#handled.has(message);
-    return running.members.has(message) && running.context.isOpen();
+  /**
+   * Whether the record's work is done, or is under way and has not timed out. Such a record must collect its result even
+   * after the deadline, or finished work would be repeated.
+   */
+  hasStarted(record: Raw): boolean {
+    if (this.#runningIn === undefined) return this.#results.has(record);
+    return this.#members.has(record) && this.#runningIn.isOpen();
   }
 
   async #run(context: MessageContext): Promise<void> {
-    const members = await this.#readMembers(context);
-    if (members.size === 0 || !hasTimeLeft(context)) return;
-    this.#running = { members, context };
-    const results = await this.#callOrSplit(members, context);
-    this.#running = undefined;
-    for (const [index, [member, message]] of [...members].entries()) {
+    await this.#collectMembers(context);
+    if (this.#members.size === 0 || !hasTimeLeft(context)) return;
+
+    this.#runningIn = context;
+    const results = await this.#callHandleBatch(context);
+    this.#runningIn = undefined;
+
+    for (const [index, [record, message]] of [...this.#members].entries()) {
       const result = results[index];
-      if (result) this.#handled.set(member, { message, result });
+      if (result) this.#results.set(record, { message, result });
     }
   }
 
-  async #readMembers(context: MessageContext): Promise<ReadonlyMap<M, Parsed>> {
-    const { candidates, read, admit } = this.#settings;
-    const members = new Map<M, Parsed>();
-    for (let at = 0; at < candidates.length && hasTimeLeft(context); at += maxParallelReads) {
-      const portion = candidates.slice(at, at + maxParallelReads);
-      const reads = await Promise.all(portion.map((message) => read(message).catch(() => {})));
-      for (const [index, message] of portion.entries()) {
-        const parsed = reads[index] as Parsed | undefined;
-        if (admit(message, parsed) && parsed !== undefined) members.set(message, parsed);
+  async #collectMembers(context: MessageContext): Promise<void> {
+    const { records, parse, mayJoin } = this.#settings;
+    for (const chunk of splitIntoChunks(records, maxParallelParses)) {
+      if (!hasTimeLeft(context)) return;
+      // A record that can't be parsed meets its error again when it runs alone.
+      const messages = await Promise.all(
+        chunk.map((record) => parse(record).catch(() => undefined)),
+      );
+      for (const [index, record] of chunk.entries()) {
+        const message = messages[index];
+        if (mayJoin(record, message) && message !== undefined) this.#members.set(record, message);
       }
     }
-    return members;
   }
 
-  async #callOrSplit(
-    members: ReadonlyMap<M, Parsed>,
-    context: MessageContext,
-  ): Promise<readonly (BatchResult | undefined)[]> {
-    const { handleBatch, split } = this.#settings;
-    const { size } = members;
+  /** Returns the results in the order of the members. */
+  async #callHandleBatch(context: MessageContext): Promise<readonly (BatchResult | undefined)[]> {
+    const { handleBatch, onError } = this.#settings;
+    const { size } = this.#members;
     try {
-      return requireBatchResults(await handleBatch([...members.values()], context), size);
+      return requireBatchResults(await handleBatch([...this.#members.values()], context), size);
     } catch (error) {
       if (size === 1) return [{ kind: 'threw', error }];
-      const [first] = members.keys();
-      return Array(size).fill(split(error, first as M, size, context));
+      const [first] = this.#members.keys();
+      return Array(size).fill(onError(error, first as Raw, size, context));
     }
   }
-}
-
-/** Checks that the settings have exactly one of the two functions. @throws Failure `setting-invalid` */
-export function checkHandleFunction(settings: {
-  readonly handle?: unknown;
-  readonly handleBatch?: unknown;
-}): void {
-  if (settings.handle === undefined && settings.handleBatch === undefined)
-    throw settingFailure(
-      'a handler needs a function: handle for one message at a time, or handleBatch for several',
-    );
-  const name = settings.handleBatch === undefined ? 'handle' : 'handleBatch';
-  if (typeof settings[name] !== 'function')
-    throw settingFailure(`${name} must be a function, got ${typeof settings[name]}`);
-  if (name === 'handleBatch' && settings.handle !== undefined)
-    throw settingFailure('a handler takes either handle or handleBatch. Remove one of them');
 }

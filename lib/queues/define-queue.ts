@@ -1,5 +1,5 @@
 import type { MessageCode } from '../batch/message-handler.ts';
-import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
+import { type BatchSettings, batchSettingNames, checkHandleFunction } from '../batch/options.ts';
 import {
   type BodyParser,
   bodyParserNames,
@@ -7,7 +7,6 @@ import {
   createParser,
 } from '../batch/parse-body.ts';
 import { retryNames } from '../batch/retries/retry-policy.ts';
-import { checkHandleFunction } from '../batch/shared-call.ts';
 import { createSqsHandler, type SqsHandler } from '../batch/sqs-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { settingFailure } from '../core/failures/failure.ts';

@@ -19,10 +19,15 @@ import {
   type HandlerPromise,
   requireBatchResults,
 } from '../answers.ts';
-import { type BatchSettings, batchSettingNames, resolveBatchPolicy } from '../options.ts';
+import {
+  type BatchSettings,
+  batchSettingNames,
+  checkHandleFunction,
+  resolveBatchPolicy,
+} from '../options.ts';
 import { type BodyParser, bodyParserNames, checkBodyParser } from '../parse-body.ts';
 import { type Batch, type Outcome, runBatch } from '../run-batch.ts';
-import { checkHandleFunction, SharedCall } from '../shared-call.ts';
+import { SharedCall } from '../shared-call.ts';
 import { refusePipeEvent } from '../sqs-messages.ts';
 import { describeMessage, type MessageInfo } from '../telemetry.ts';
 import {
@@ -160,14 +165,14 @@ function createSharedCall<Source extends keyof StreamTypes, Body>(
 ) {
   const stoppedKeys = new Set<string>();
   return new SharedCall({
-    candidates: settings.handleBatch ? records : [],
-    read: (record) => parseRecord(settings, record),
-    admit({ orderKey }, message) {
+    records: settings.handleBatch ? records : [],
+    parse: (record) => parseRecord(settings, record),
+    mayJoin({ orderKey }, message) {
       if (message === undefined) stoppedKeys.add(orderKey);
       return !stoppedKeys.has(orderKey);
     },
     handleBatch: async (messages, context) => settings.handleBatch?.(messages, context),
-    split(error, first, size, context) {
+    onError(error, first, size, context) {
       const { failure } = classifyError(error);
       const at = findClock(context.lambdaContext).now();
       observe({

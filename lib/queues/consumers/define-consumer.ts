@@ -1,7 +1,6 @@
 import type { MessageCode } from '../../batch/message-handler.ts';
-import { type BatchSettings, batchSettingNames } from '../../batch/options.ts';
+import { type BatchSettings, batchSettingNames, checkHandleFunction } from '../../batch/options.ts';
 import { retryNames } from '../../batch/retries/retry-policy.ts';
-import { checkHandleFunction } from '../../batch/shared-call.ts';
 import { createSqsHandler, type SqsHandler } from '../../batch/sqs-handler.ts';
 import type { Message } from '../../batch/sqs-messages.ts';
 import { settingFailure } from '../../core/failures/failure.ts';
