@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -50,7 +50,7 @@ export async function loadWrap(
   { wrap: path }: Config,
 ): Promise<Wrap | undefined> {
   if (!path) return undefined;
-  const file = findFile({ file: configFile }, 'wrap', path);
+  const file = findFile({ file: realpathSync(configFile) }, 'wrap', path);
   const wrap = await importDefault(pathToFileURL(file));
   if (typeof wrap === 'function') return wrap as Wrap;
   throw fatal(
