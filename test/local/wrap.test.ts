@@ -7,7 +7,7 @@ import { type Definition, defineConsumer, defineJob, defineQueue } from '../../l
 import { simulate, startLocal } from '../../lib/local/index.ts';
 
 const addSecret = (definition: Definition) =>
-  middy(createHandler(definition)).before(({ context }) => {
+  middy(createHandler(definition), { timeoutEarlyInMillis: 0 }).before(({ context }) => {
     Object.assign(context, { secret: 'key-1' });
   });
 

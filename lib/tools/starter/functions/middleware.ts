@@ -2,7 +2,8 @@ import middy from '@middy/core';
 import type { Definition } from 'lanekeeper';
 import { createHandler } from 'lanekeeper/aws';
 
+// lanekeeper stops before the timeout by itself, and middy's timer would hold up the clock of a test.
 export default (definition: Definition) =>
-  middy(createHandler(definition)).before(({ event }) => {
+  middy(createHandler(definition), { timeoutEarlyInMillis: 0 }).before(({ event }) => {
     console.log(`messages in this batch: ${event.Records.length}`);
   });
