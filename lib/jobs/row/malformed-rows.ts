@@ -7,7 +7,7 @@ import { transient } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Row, Store } from '../../core/ports/store.ts';
-import { tables } from '../../core/resources/resources.ts';
+import { parseJobName, tables } from '../../core/resources/resources.ts';
 import { maxTime } from '../../core/time.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import { maxConcurrency } from '../lines/settings.ts';
@@ -24,6 +24,8 @@ export function findJobRowDefect(row: Row): string | undefined {
   const needsInput = !hasEnded(row as unknown as JobRow);
   return describeDefect(row, {
     ...jobFields,
+    // IAM ties a role to the name in a row's key. With another `name`, the relay would publish that job's events for it.
+    name: (name) => name === parseJobName(String(row['id'])),
     ...(row['status'] === 'running' && { attemptId: isText, leaseUntil: isTime }),
     ...(row['status'] === 'waiting' && listWaitShapes(row)),
     ...(row['status'] === 'queued' && { queuedVersion: isCount }),
@@ -161,7 +163,6 @@ const isOneOf = (values: readonly unknown[]) => (value: unknown) => values.inclu
 
 const identityFields = {
   id: isId,
-  name: isId,
   incarnation: isId,
   groupId: isText,
   key: isString,

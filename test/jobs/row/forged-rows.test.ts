@@ -125,3 +125,20 @@ describe("a forged row deletes none of another job's files", () => {
     expect(await listKeys(local.backend.bucket, '')).toEqual(keys);
   });
 });
+
+it("publishes no event for a row that bears another job's name", async () => {
+  const define = (name: string) => defineJob({ name, input: v.null(), run: async () => 1 });
+  const [own, other] = [define('pay-preview'), define('pay')];
+  await using local = await startLocal({ jobs: [own, other] });
+  const { id } = await local.jobs.submit(own, { key: 'a', input: null });
+  await local.runUntilIdle();
+
+  const forgedId = createJobId(own.name, 'b');
+  const forged = { ...jobRowKey(forgedId), id: forgedId, name: other.name, published: 0 };
+  const due = { needsRelay: true, dueKey: 'check#0', dueAt: local.clock.now() };
+  await put(local, { ...local.row(tables.jobs, jobRowKey(id)), ...forged, ...due });
+  await local.clock.advance(minutes(5));
+
+  expect(local.events(other)).toEqual([]);
+  expect(local.telemetry('row-malformed')[0]?.reason).toBe('"name" is missing or invalid');
+});
