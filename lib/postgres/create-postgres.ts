@@ -156,8 +156,8 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Adds a notification to the outbox, which reaches the job as one of `jobs.notify` does if `tx` commits.
    *
    * It arrives after a submission that was committed before it, or earlier in the same transaction. The notifications
-   * and cancellations of one job arrive in the order of their commits. If the job is missing or has finished by then, or
-   * has no room for more notifications, the relay deletes the row and logs `outbox-dropped`.
+   * and cancellations of one job arrive in the order of their commits. If `jobs.notify` would throw `job-missing`,
+   * `job-ended` or `notifications-full` by then, the relay deletes the row and logs `outbox-dropped`.
    *
    * @throws Failure `transaction-missing`, `job-key-invalid`, or that of `jobs.notify` for an invalid notification
    */

@@ -204,8 +204,13 @@ const writes: readonly [string, JobRow, () => Write, readonly (keyof typeof chan
     operate({ kind: 'cancel', force: false, reason }, waiting),
     unchanged,
   ],
-  ['an erasure', failed, operate({ kind: 'erase', reason: 'requested' }, failed), unchanged],
-  ['an expiry', failed, () => buildExpiryWrite(failed, now), unchanged],
+  [
+    'an erasure',
+    failed,
+    operate({ kind: 'erase', reason: 'requested' }, failed),
+    [...unchanged, 'received'],
+  ],
+  ['an expiry', failed, () => buildExpiryWrite(failed, now), [...unchanged, 'received']],
   [
     'the mark of a follow-up',
     unpublished,

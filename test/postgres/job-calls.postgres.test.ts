@@ -266,3 +266,29 @@ describe('a row that a caller of the SQL function has written', () => {
       expect(failure.message).toMatch(/^row-malformed(?!.*secret)/);
   });
 });
+
+it('keeps a notification for the retry of a job that a bug has failed', async () => {
+  const { postgres } = createShop(adapter);
+  const order = defineJob({
+    name: 'order',
+    input: z.null(),
+    notifications: { paid: z.string() },
+    retry: { maxAttempts: 1 },
+    async run(job) {
+      if (job.generation === 1) throw new TypeError('a bug');
+      return (await job.waitFor('paid', { timeout: hours(1) }))?.data;
+    },
+  });
+  await using local = startWithRoles({ postgres, jobs: [order] });
+  await local.jobs.submit(order, { key: 'a', input: null });
+  await local.runUntilIdle();
+
+  await postgres.transaction((tx) =>
+    postgres.notify(tx, order, 'a', { name: 'paid', id: 'p', data: 'paid' }),
+  );
+  await local.runUntilIdle();
+  await local.jobs.retry(order, 'a');
+  await local.runUntilIdle();
+
+  expect(await local.jobs.get(order, 'a')).toMatchObject({ output: 'paid' });
+});

@@ -3,10 +3,14 @@ import type { Backend } from '../../core/ports/backend.ts';
 import type { Bucket } from '../../core/ports/bucket.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
 import { tables } from '../../core/resources/resources.ts';
-import { changeJob } from '../client/operator-actions.ts';
+import { type ChangeResult, changeJob } from '../client/operator-actions.ts';
+import { type Engine, tryWrites } from '../engine.ts';
+import { unchangedConditions } from '../fencing.ts';
 import { createEngine } from '../outbox/early-send.ts';
+import { publishEvents } from '../outbox/publish-events.ts';
 import { historyKey } from '../row/history.ts';
 import type { JobRow } from '../row/job-row.ts';
+import { buildUpdate } from '../row/job-writes.ts';
 import { readJobOrThrow } from '../row/malformed-rows.ts';
 import { getIncarnationPrefix } from '../row/row-format.ts';
 import { inputPrefix } from '../row/stored-input.ts';
@@ -36,7 +40,7 @@ export async function eraseJob(
   id: JobId,
   { reason }: { readonly reason: string },
 ): Promise<EraseResult> {
-  const { kind } = await changeJob(createEngine(backend), id, { kind: 'erase', reason });
+  const { kind } = await eraseRow(createEngine(backend), id, reason);
   // The row says which objects are deleted, so it must be checked: it could have the id of another job.
   const job = await readJobOrThrow(backend.store, id);
   // A row that isn't erased now belongs to a new job, which got the key after the old one's retention.
@@ -51,6 +55,17 @@ export async function eraseJob(
     rows += 1;
   }
   return { kind: kind === 'changed' ? kind : 'already', objects, left, rows };
+}
+
+async function eraseRow(engine: Engine, id: JobId, reason: string): Promise<ChangeResult> {
+  const erase = () => changeJob(engine, id, { kind: 'erase', reason });
+  const { kind, job } = await erase();
+  if (job === undefined || job.erasedAt !== undefined) return { kind, job };
+  // The job kept notifications, so it was only cancelled. It can be erased once that event is published.
+  const { published } = await publishEvents(engine, job);
+  if (published === job.lastEvent)
+    await tryWrites(engine, [buildUpdate(job, { published }, unchangedConditions(job))]);
+  return erase();
 }
 
 async function deleteObjects(bucket: Bucket, job: JobRow) {

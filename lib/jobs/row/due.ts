@@ -32,7 +32,7 @@ import { listNeededKeys } from '../candidates.ts';
 import { jobDurations } from '../constants.ts';
 import { listAwaitedChildren } from '../steps/records.ts';
 import type { ChangedFields } from '../transitions.ts';
-import { getShard, hasEnded, type JobRow, type JobState } from './job-row.ts';
+import { awaitsOperator, getShard, hasEnded, type JobRow, type JobState } from './job-row.ts';
 
 /** The timer first looks at a queued job after this time, in case its command was lost. */
 const commandGrace = minutes(3);
@@ -148,10 +148,11 @@ function findNextSweep({ sweptAt, leaseUntil, changedAt }: JobRow): number {
 
 /**
  * Whether the sweeper must delete the job, instead of DynamoDB's time to live. That is free, but deletes only the row.
- * It would leave the job's objects in S3 and its batches behind, or delete a child that its parent still needs.
+ * It would leave the job's objects in S3 and its batches behind, or delete a child that its parent still needs. And a
+ * job that awaits an operator can get a notification at any time, which must not vanish unseen.
  */
 function needsSweeperToExpire(job: JobRow): boolean {
   const hasInputObject = job.inputKey !== undefined || job.originalInputHash !== undefined;
   const hasFamily = job.parent !== undefined || listAwaitedChildren(job).length > 0;
-  return hasInputObject || hasFamily || listNeededKeys(job).length > 0;
+  return hasInputObject || hasFamily || awaitsOperator(job) || listNeededKeys(job).length > 0;
 }

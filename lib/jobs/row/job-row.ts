@@ -289,6 +289,11 @@ export function canRunAgain({ status, parent, erasedAt }: JobRow): boolean {
   return erasedAt === undefined && (status === 'failed' || isCancelledChild);
 }
 
+/** Whether a job has failed unexpectedly, so that an operator has yet to retry, cancel or erase it. */
+export function awaitsOperator(job: JobRow): boolean {
+  return job.status === 'failed' && job.erasedAt === undefined && !job.failure.expected;
+}
+
 /** Returns the group's turn if the job has given it up, and nobody has passed it on yet. It is a list, like `toRelease`. */
 export function findGivenUpTurn({ toRelease = [], group }: JobState): readonly Slot[] | undefined {
   const turns = toRelease.filter(({ line }) => line === group);

@@ -1,3 +1,4 @@
+import { fatal } from '../../../lib/core/failures/failure.ts';
 import type { CommitResult, Row, Write } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { hours, type Instant, minutes, permanent } from '../../../lib/index.ts';
@@ -66,6 +67,7 @@ export type WorkerAction =
   | 'wait-twice'
   | 'succeed'
   | 'fail'
+  | 'fail-unexpectedly'
   | 'retry';
 
 /** One thing that an attempt can do next: it sends a write or uploads an object. */
@@ -144,6 +146,8 @@ function perform(
       return [end(attempt, createSuccess(attempt.uploadKey ?? listNeededKeys(job)[0]))];
     case 'fail':
       return [end(attempt, { kind: 'failed', failure })];
+    case 'fail-unexpectedly':
+      return [end(attempt, { kind: 'failed', failure: fatal('bug', 'a bug of the handler') })];
     case 'retry':
       return [end(attempt, { kind: 'retry', cause: 'failure', failure })];
   }

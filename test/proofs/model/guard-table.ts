@@ -127,8 +127,15 @@ export const guardTable: readonly GuardEntry[] = [
 
   ['an operator’s retry of a failed job', 'incarnation', sameIncarnation, 'resubmits'],
   ['an operator’s retry of a failed job', 'version', finalStatus, 'erasures'],
+  [
+    'an operator’s retry of a failed job',
+    'received',
+    'an accepted notification never changes',
+    'notifiedFailures',
+  ],
 
   ['an erasure', 'incarnation'],
+  ['an erasure', 'received', 'a job that keeps a notification', 'notifiedFailures'],
   ['an erasure', 'version', 'a job is erased once', 'erasures'],
 
   ['the relay’s mark', 'incarnation', sameIncarnation, 'marks'],

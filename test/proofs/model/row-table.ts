@@ -3,9 +3,9 @@ import { canonicalJson } from '../../../lib/core/values/canonical-json.ts';
 import { days } from '../../../lib/index.ts';
 import { isOrphan, listNeededKeys } from '../../../lib/jobs/candidates.ts';
 import { hasEnded, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
-import { isUserRecordField } from '../../../lib/jobs/steps/records.ts';
 import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';
 import { testTime, toRow } from '../../support/job-rows.ts';
+import { keepsNotification, leavesOnlyUnread } from '../simulation/checkers/step-rules.ts';
 import {
   type Attempt,
   type Choice,
@@ -115,8 +115,9 @@ function checkChange(
 
 function checkErasure(before: JobRow, after: JobRow): readonly string[] {
   if (before.erasedAt !== undefined) return ['a job is erased once'];
-  if (Object.keys(after).some(isUserRecordField))
-    return ['an erased job has no steps, waits or notifications'];
+  if (keepsNotification(before)) return ['a job that keeps a notification is not erased'];
+  if (!leavesOnlyUnread({ before, after }))
+    return ['an erasure leaves only the unread notifications, without their data'];
   const isSameEnd = after.status === before.status && after.generation === before.generation;
   return hasEnded(before) && isSameEnd ? [] : ['an erased job has ended, and keeps its status'];
 }

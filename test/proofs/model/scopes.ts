@@ -153,6 +153,15 @@ export const scopes = {
     operatorActions: [cancel],
     notifications: [approval('a'), approval('a', largeJson), approval('b', largeJson)],
   },
+  notifiedFailures: {
+    ...base,
+    attempts: 1,
+    clockHours: [0],
+    workerActions: ['step', 'fail-unexpectedly'],
+    operatorActions: [retryFromStep, erase],
+    notifications: [approval('a'), approval('b')],
+    hasMarks: true,
+  },
   reusedKeys: {
     ...base,
     attempts: 2,

@@ -2,6 +2,7 @@ import { durations } from '../../../lib/core/resources/resources.ts';
 import { hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { isCancelOfFailure, isSave, rowRules } from '../simulation/checkers/check-rows.ts';
 import type { RowTransition } from '../simulation/checkers/checker.ts';
+import { hasFailedUnexpectedly } from '../simulation/checkers/step-rules.ts';
 
 /** The role of the sender of a write. */
 export type Writer =
@@ -71,7 +72,11 @@ const rules: Readonly<Record<string, (write: CommittedWrite) => boolean>> = {
   'an ended job stays as it is, unless an operator retries it or cancels it after a failure': (
     write,
   ) =>
-    !hasEnded(write.before) || isOperatorRetry(write) || isOperatorCancel(write) || isMark(write),
+    !hasEnded(write.before) ||
+    isOperatorRetry(write) ||
+    isOperatorCancel(write) ||
+    isMark(write) ||
+    isKeptNotification(write),
 
   'failures, crashes and interruptions are counted correctly': (write) =>
     isOperatorRetry(write) || isSave(write) ? hasZeroCounts(write.after) : hasExactCounts(write),
@@ -88,6 +93,12 @@ function isOperatorCancel(write: CommittedWrite): boolean {
 
 function isMark({ before, after, writer }: CommittedWrite): boolean {
   return (writer.kind === 'relay' || writer.kind === 'sweeper') && after.version === before.version;
+}
+
+function isKeptNotification({ before, after, writer }: CommittedWrite): boolean {
+  return (
+    writer.kind === 'sender' && hasFailedUnexpectedly(before) && after.version === before.version
+  );
 }
 
 function hasZeroCounts({ failures, crashes, interruptions }: JobRow): boolean {

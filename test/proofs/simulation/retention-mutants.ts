@@ -8,9 +8,14 @@ export const retentionMutants: Mutants = {
   'expiry-ignores-retry': [
     {
       file: retention,
-      find: 'buildUpdate(job, fields, unchangedConditions(job))',
+      find: 'buildUpdate(job, fields, when)',
       replace: 'buildUpdate(job, fields, [])',
     },
+  ],
+
+  // A failed job expires although a notification has just arrived.
+  'expiry-ignores-notification': [
+    { file: retention, find: ', noNewNotification(job)]', replace: ']' },
   ],
 
   // A job expires while its event waits for the topic.

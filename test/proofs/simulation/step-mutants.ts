@@ -117,6 +117,20 @@ export const stepMutants: Mutants = {
     },
   ],
 
+  // An erasure, or a retry from a step, overwrites a notification that has just arrived.
+  'replacement-drops-notification': [
+    {
+      file: 'lib/jobs/client/operator-actions.ts',
+      find: ', noNewNotification(rest)]',
+      replace: ']',
+    },
+  ],
+
+  // A consumer is told to refund a payment that the job's retry would take.
+  'kept-notification-released': [
+    { file: 'lib/jobs/client/job-view.ts', find: 'keepsNotifications(job) ||', replace: '' },
+  ],
+
   // A late wake-up queues a job whose wait has ended in another way.
   'unguarded-wake-up': [
     {

@@ -10,7 +10,7 @@ import {
   maxTime,
   seconds,
 } from '../../../core/time.ts';
-import type { JobRow, RunningJob } from '../../row/job-row.ts';
+import { awaitsOperator, type JobRow, type RunningJob } from '../../row/job-row.ts';
 import {
   findRecord,
   listRecords,
@@ -118,6 +118,18 @@ export function listUnreadNotifications(
   return listRecords(job, 'notification')
     .filter(([id]) => !takenIds.has(id))
     .sort(([, a], [, b]) => a.position - b.position);
+}
+
+/**
+ * Whether a failed job keeps notifications for its retry. Callers don't see them as `unread`, or this could happen:
+ * 1. A bug fails an order before it has read its payment.
+ * 2. A consumer of the event finds the payment unread, and refunds it.
+ * 3. An operator retries the order, which takes the payment and ships.
+ *
+ * So such a job is cancelled before it is erased or expires. That event tells the consumer that no retry will come.
+ */
+export function keepsNotifications(job: JobRow): boolean {
+  return awaitsOperator(job) && listUnreadNotifications(job).length > 0;
 }
 
 /** Returns the sleep that ends next, if that is soon enough to keep the worker. */

@@ -12,7 +12,7 @@ export const jobsErase = defineCommand({
     reason: { type: 'string', value: 'TEXT', help: 'required; the erased job keeps this text' },
     ...actionOptions,
   },
-  notes: `If it is interrupted, run it again. The job's key and its group stay for ever.
+  notes: `If it is interrupted, run it again. The job's key, its group and the ids of unread notifications stay.
 Copies stay in the table's stream (24 hours), in queues (14 days), in old versions of files (30 days),
 in backups (35 days), and in whatever your consumers have saved.`,
   examples: ['invoice inv-7 --reason "request 512"'] as const,

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { maxTime } from '../../../../lib/core/time.ts';
+import { createJobView } from '../../../../lib/jobs/client/job-view.ts';
 import { jobSizes } from '../../../../lib/jobs/constants.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import {
@@ -67,12 +68,33 @@ export const stepRules: RowRules = {
       listRecords(transition.after, 'step').length <=
         listRecords(transition.before, 'step').length),
 
-  'an ended job gets no step, wait or notification, and an erased job has none': ({
+  'an ended job gets no step or wait, and a notification only after an unexpected failure': (
+    transition,
+  ) => {
+    const { before, after } = transition;
+    if (!hasEnded(before) || isErasure(transition)) return true;
+    const kept = countRecords(before) - listForgotten(transition).length;
+    const isNotified =
+      hasFailedUnexpectedly(before) && before.receivedBytes !== after.receivedBytes;
+    return countRecords(after) === kept + (isNotified ? 1 : 0);
+  },
+
+  'an erasure leaves only the unread notifications, without their data': (transition) =>
+    !isErasure(transition) || leavesOnlyUnread(transition),
+
+  'a job that keeps a notification for its retry is neither erased nor deleted': ({
     before,
     after,
+  }) =>
+    !(keepsNotification(before) && after.erasedAt !== undefined) &&
+    !(keepsNotification(after) && after.ttl !== undefined),
+
+  'an ended job lists a notification as unread exactly if it neither took it nor keeps it': ({
+    after,
   }) => {
-    const kept = countRecords(before) - listForgotten({ before, after }).length;
-    return !hasEnded(before) || countRecords(after) === (keepsData(after) ? kept : 0);
+    if (!hasEnded(after) || after.expiredAt !== undefined) return true;
+    const listed = createJobView({ bucket: undefined as never }, after).unread.map(({ id }) => id);
+    return isDeepStrictEqual(listed.sort(), keepsNotification(after) ? [] : listUntakenIds(after));
   },
 
   'notifications stay within their limit': ({ after }) =>
@@ -112,8 +134,22 @@ const isInOwnWait = ({ reason }: JobRow): boolean =>
   reason === 'time' || reason === 'notification' || reason === 'children';
 
 /** An expired job counts as erased, but its row is deleted as a whole. */
-const keepsData = (job: JobRow): boolean =>
-  job.erasedAt === undefined || job.expiredAt !== undefined;
+const isErasure = ({ before, after }: RowTransition): boolean =>
+  before.erasedAt === undefined && after.erasedAt !== undefined && after.expiredAt === undefined;
+
+export function leavesOnlyUnread({ before, after }: RowTransition): boolean {
+  const ids = listUntakenIds(before);
+  return (
+    countRecords(after) === ids.length &&
+    ids.every((id) => findRecord(after, 'notification', id)?.json === 'null')
+  );
+}
+
+export const hasFailedUnexpectedly = (job: JobRow): boolean =>
+  job.status === 'failed' && job.erasedAt === undefined && !job.failure.expected;
+
+export const keepsNotification = (job: JobRow): boolean =>
+  hasFailedUnexpectedly(job) && listUntakenIds(job).length > 0;
 
 const isOpen = (wait: WaitRecord | undefined): boolean => wait?.endedAt === undefined;
 
@@ -129,8 +165,11 @@ function listNewOutcomes({ before, after }: RowTransition): readonly WaitRecord[
 
 /** Returns the ids of the notifications that a wait could take. */
 function listFreeNotifications(job: JobRow, { waitsFor }: WaitRecord): readonly string[] {
+  return listUntakenIds(job).filter((id) => findRecord(job, 'notification', id)?.name === waitsFor);
+}
+
+function listUntakenIds(job: JobRow): readonly string[] {
   const takenIds = listWaits(job).map(({ notificationId }) => notificationId);
-  return listRecords(job, 'notification')
-    .filter(([id, { name }]) => name === waitsFor && !takenIds.includes(id))
-    .map(([id]) => id);
+  const ids = listRecords(job, 'notification').map(([id]) => id);
+  return ids.filter((id) => !takenIds.includes(id)).sort();
 }

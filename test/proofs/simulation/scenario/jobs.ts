@@ -18,7 +18,13 @@ import { crashWorker } from '../../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
 import { checkCommits, runCommits } from './commit-jobs.ts';
-import { notifications, runApproval, runSteps, runTwoWaits } from './step-jobs.ts';
+import {
+  notifications,
+  runApproval,
+  runApprovalAfterBug,
+  runSteps,
+  runTwoWaits,
+} from './step-jobs.ts';
 
 /** A job's input selects one of these for {@link runTask}. */
 export const behaviours = [
@@ -38,7 +44,7 @@ export const behaviours = [
 ] as const;
 
 /** Only their own workloads pick these. `crashes` kills its process in every attempt. */
-const rareBehaviours = ['crashes', 'many-children', 'commits'] as const;
+const rareBehaviours = ['crashes', 'many-children', 'commits', 'approval-after-bug'] as const;
 
 export type Behaviour = (typeof behaviours)[number] | (typeof rareBehaviours)[number];
 
@@ -155,6 +161,8 @@ async function runTask(
       return runSteps(job);
     case 'approval':
       return runApproval(job);
+    case 'approval-after-bug':
+      return runApprovalAfterBug(job);
     case 'two-waits':
       return runTwoWaits(job);
     case 'commits':

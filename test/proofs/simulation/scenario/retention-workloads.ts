@@ -8,7 +8,7 @@ const useRetention: Action = { kind: 'use-retention', wait: minutes(1) };
 
 /** The write that expires a failed job arrives after an operator has retried it. */
 export function generateLateExpiry(pick: Picker): Workload {
-  // Only a job with an object is left to the sweeper. This one fails because of the bug.
+  // This job fails because of the bug.
   const fields = { job: 'task', behaviour: 'with-writes', isLarge: true } as const;
   const submit = { ...pick.submitAction('a', hours(25)), ...fields };
   const retry = { kind: 'retry', job: submit.job, key: 'a', wait: minutes(10) } as const;
@@ -16,6 +16,28 @@ export function generateLateExpiry(pick: Picker): Workload {
   return {
     actions: [useRetention, submit, retry, pick.jobAction(submit), idle(hours(2))],
     faults: [{ kind: 'freeze', target: { at: 'expire', when: 'before' }, thawAt }],
+  };
+}
+
+/** A job that a bug has failed gets a notification, long before it expires or while the sweeper is expiring it. */
+export function generateNotifiedExpiry(pick: Picker): Workload {
+  const delay = pick.oneOf([1, 25]);
+  const submit = {
+    ...pick.submitAction('a', hours(delay)),
+    job: 'task',
+    behaviour: 'approval-after-bug',
+  } as const;
+  const notify: Action = {
+    kind: 'notify',
+    job: 'task',
+    key: 'a',
+    name: 'approval',
+    id: '1',
+    wait: hours(27 - delay),
+  };
+  return {
+    actions: [useRetention, submit, notify, pick.jobAction(submit)],
+    faults: [{ kind: 'freeze', target: { at: 'expire', when: 'before' }, thawAt: hours(25.1) }],
   };
 }
 

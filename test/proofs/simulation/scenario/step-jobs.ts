@@ -45,6 +45,13 @@ export async function runApproval(job: Task) {
   return { generation };
 }
 
+/** Fails unexpectedly before its wait, until an operator retries it. */
+export async function runApprovalAfterBug(job: Task) {
+  await job.step('reserve', () => job.generation);
+  if (job.generation < 3) throw new Error('the first two attempts throw');
+  return runApproval(job);
+}
+
 /** Two waits compete for notifications. One lasts until the sweeper has seen an orphan beside the file of a step. */
 export async function runTwoWaits(job: Task) {
   const { generation } = job;

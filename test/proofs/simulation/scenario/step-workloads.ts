@@ -164,6 +164,31 @@ export function generateRetryFromStep(pick: Picker): Workload {
   };
 }
 
+/** A job that a bug has failed gets notifications, which may overtake an operator's retry, cancel or erasure. */
+export function generateNotifiedFailure(pick: Picker): Workload {
+  const submit = {
+    ...pick.submitAction('a', minutes(10)),
+    behaviour: 'approval-after-bug',
+  } as const;
+  const common = { job: submit.job, key: 'a', wait: seconds(5) };
+  const pickRepair = () =>
+    pick.oneOf<Action>([
+      { kind: 'retry', ...common },
+      { kind: 'retry-from', from: 'reserve', ...common },
+      { kind: 'cancel', force: false, ...common },
+      { kind: 'erase', ...common },
+      { kind: 'erase', ...common },
+    ]);
+  const first: Action = pick.boolean(0.5)
+    ? approve(submit, '1', minutes(1))
+    : { kind: 'idle', wait: minutes(1) };
+  const kind = pick.oneOf(['slow', 'slow', 'arriveLate', 'arriveTwice']);
+  return {
+    actions: [submit, first, pickRepair(), approve(submit, '2', minutes(1)), pickRepair()],
+    faults: [{ kind, point: 'commit', start: seconds(659), delay: seconds(20) }],
+  };
+}
+
 /** The timer freezes while it wakes a job, so its write arrives after the wait has ended in another way. */
 export function generateLateWakeUp(pick: Picker): Workload {
   const submit = {

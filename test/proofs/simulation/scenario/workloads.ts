@@ -181,6 +181,16 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, containers.generateExpiredLeases, 'timer-ends-container-attempt'],
   [1, queues.generateRepeatedFailure],
   [1, lines.generateSlowJobsUnderRate, 'start-never-noted'],
+  [
+    1,
+    (pick) =>
+      pick.boolean(0.6)
+        ? steps.generateNotifiedFailure(pick)
+        : retention.generateNotifiedExpiry(pick),
+    'replacement-drops-notification',
+    'kept-notification-released',
+    'expiry-ignores-notification',
+  ],
 ];
 
 export const turns = generators.flatMap(([weight, generate, ...mutants]) =>

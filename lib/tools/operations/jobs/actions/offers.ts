@@ -1,5 +1,10 @@
 import { canCancel } from '../../../../jobs/client/operator-actions.ts';
-import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
+import {
+  awaitsOperator,
+  canRunAgain,
+  hasEnded,
+  type JobRow,
+} from '../../../../jobs/row/job-row.ts';
 import { hasStartedJobs, listSavedCalls, nameCalls } from '../../../../jobs/steps/forget-steps.ts';
 import { isRemoved } from '../../catalog.ts';
 import type { JobSource } from '../../source.ts';
@@ -17,7 +22,8 @@ export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
   const seen = toSeenJob(job);
   const toContinue = listOffersToContinue(source, job);
   const names = source.catalog.jobs.find(({ name }) => name === job.name)?.notifications ?? [];
-  const canNotify = names.length > 0 && !hasEnded(job) && job.waitsFor === undefined;
+  const canNotify =
+    names.length > 0 && (!hasEnded(job) || awaitsOperator(job)) && job.waitsFor === undefined;
   const offers: (Offer | false | undefined)[] = [
     ...toContinue,
     findCancelOffer(job),
