@@ -10,7 +10,7 @@ import { jobSizes } from '../constants.ts';
 import type { JobDefinition, JobRequest } from '../define/define-job.ts';
 import { chooseLines } from '../lines/settings.ts';
 import { createJobId, type JobRow, type JobState } from '../row/job-row.ts';
-import { requireSameJob } from './commit-submissions.ts';
+import { requireSameJob } from './same-job.ts';
 
 /** A request that is known to be valid, with its input as canonical JSON. */
 export type CheckedRequest = { readonly json: string } & Pick<

@@ -3,38 +3,52 @@ import type { Call } from '../../core/invocation/call.ts';
 import { rejectWith, type Settle } from './call.ts';
 import type { StepStore } from './step-store.ts';
 
+/** A call of `job.step` or `job.commit` that has failed, and has no retry left. */
 type FailedStep = Call & {
   readonly name: string;
+  /** Its place in the order in which the job's steps and waits have ended. */
   readonly rank: number;
   readonly failure: FailureText;
 };
 
-/** The steps of an attempt that have no retry left. Their errors are saved only if the code catches one and goes on. */
+/**
+ * Holds the errors of failed steps until we know what the job's code does with them. Say the step `ship` fails:
+ *
+ * - The code lets the error through, and the job fails. We save nothing, so an operator's retry runs `ship` again.
+ * - The code catches the error, and calls the step `refund`. We save the error before that step starts. Otherwise an
+ *   attempt after a crash would run `ship` again, and could ship an order that was refunded.
+ * - The code lacks an `await`, and returns without having seen the error. We throw it, or the job would succeed.
+ *
+ * We can't see a `catch`, but we can see an `await`. Code that has awaited a failed step and goes on has caught its error.
+ */
 export class FailedSteps {
-  readonly #steps: FailedStep[] = [];
+  readonly #unsaved: FailedStep[] = [];
 
-  /** Returns the function that hands the error to the code. */
+  /** Holds a step's error. Returns a function that rejects the step's promise, which hands the error to the code. */
   add(step: FailedStep): Settle {
-    this.#steps.push(step);
+    this.#unsaved.push(step);
     return rejectWith(step, step.failure);
   }
 
-  /** Call this only if the code has gone on: an error that it awaited was then caught. */
-  hasCaught(): boolean {
-    return this.#steps.some(({ promise }) => promise.isAwaited);
+  /** Whether the code has awaited a step whose error is not saved yet. */
+  isAnyAwaited(): boolean {
+    return this.#unsaved.some(({ promise }) => promise.isAwaited);
   }
 
-  /** @throws the first error, unless the code has caught one */
-  throwDroppedError(): void {
-    const [failed] = this.#steps;
-    if (failed && !this.hasCaught()) throw restoreFailure(failed.failure);
-  }
-
-  /** The code acts on an error, for example with a refund, so the failed steps must not succeed in a later run. */
+  /** Saves all errors in the job's row. Later attempts then get the same errors, without running those steps. */
   async save(store: StepStore): Promise<void> {
-    const steps = this.#steps.splice(0);
+    const steps = this.#unsaved.splice(0);
     await Promise.all(
       steps.map(({ name, rank, failure }) => store.saveFailure(name, rank, failure)),
     );
+  }
+
+  /**
+   * Throws the first error if the code has returned without awaiting any failed step. One is enough: code that starts
+   * two steps and awaits them in turn jumps to its `catch` at the first error, and never reaches the second `await`.
+   */
+  throwIfNoneAwaited(): void {
+    const [first] = this.#unsaved;
+    if (first && !this.isAnyAwaited()) throw restoreFailure(first.failure);
   }
 }

@@ -130,7 +130,7 @@ export class StepRunner {
     const hasReturned = this.#end?.kind === 'returned';
     if (hasReturned) await this.requests.waitForDropped();
     this.requests.throwDroppedError();
-    if (hasReturned) this.#failedSteps.throwDroppedError();
+    if (hasReturned) this.#failedSteps.throwIfNoneAwaited();
   }
 
   /** The step from whose function this is read, if any. */
@@ -275,7 +275,7 @@ export class StepRunner {
    * While results are queued, it does neither: one of them may be an error that the code has not seen, and won't catch.
    */
   async #goOn(work: () => Promise<void>): Promise<void> {
-    if (!this.#failedSteps.hasCaught()) await work();
+    if (!this.#failedSteps.isAnyAwaited()) await work();
     else if (this.#hasResults()) return;
     else await this.#failedSteps.save(this.#store);
     this.#markChanged();

@@ -1,7 +1,7 @@
 import { assertNever } from '../../../../core/assert-never.ts';
 import type { JobId } from '../../../../core/ids.ts';
-import { requireSameJob } from '../../../../jobs/client/commit-submissions.ts';
 import { checkReason, decideOperatorAction } from '../../../../jobs/client/operator-actions.ts';
+import { requireSameJob } from '../../../../jobs/client/same-job.ts';
 import { createJobId, type JobRow } from '../../../../jobs/row/job-row.ts';
 import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
 import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';

@@ -1,0 +1,99 @@
+/*
+ * A *submission* is the part of a transaction that creates one job: a put of the job's row, and a put of its entry if it
+ * has to wait in a line. Each is built by itself, so this file makes those of one transaction fit together.
+ */
+
+import type { JobId } from '../../core/ids.ts';
+import type { Write } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
+import { type EntryKey, isGroupLine, parseTicket, ticketKey } from '../row/entry-keys.ts';
+import type { JobRow, JobState } from '../row/job-row.ts';
+import { requireSameJob } from './same-job.ts';
+
+/**
+ * Returns a transaction that submits each job once, and the jobs of a group in the order of the writes.
+ *
+ * @throws Failure `job-key-conflict` if it submits one key with two inputs
+ */
+export function arrangeSubmissions(writes: readonly Write[]): readonly Write[] {
+  return orderGroups(removeRepeatedJobs(writes));
+}
+
+/** Keeps only the first submission of each job, because DynamoDB refuses two writes to one row. */
+export function removeRepeatedJobs(writes: readonly Write[]): readonly Write[] {
+  const firstJobs = new Map<JobId, JobRow>();
+  for (const job of listCreatedJobs(writes)) {
+    const first = firstJobs.get(job.id);
+    if (first) requireSameJob(first, job);
+    else firstJobs.set(job.id, job);
+  }
+  return writes.filter((write, index) => {
+    const job = findSubmittedJob(write);
+    if (job === undefined) return true;
+    // Each submission has its own incarnation, unless the very same write is listed twice.
+    const isFirstJob = job.incarnation === firstJobs.get(job.id)?.incarnation;
+    return isFirstJob && writes.indexOf(write) === index;
+  });
+}
+
+/**
+ * Makes the jobs of each group run in the order of the writes. Each write keeps its index.
+ *
+ * A *ticket* is a job's number in the line of its group. Say the writes submit A and then B, but B was built first and
+ * took ticket 7, and A took 8. Then A gets 7, and B gets 8.
+ */
+export function orderGroups(writes: readonly Write[]): readonly Write[] {
+  const places = assignPlaces(listCreatedJobs(writes));
+  return writes.map((write) => {
+    const submitted = findSubmittedJob(write);
+    const place = submitted && places.get(submitted.id);
+    if (place === undefined || write.kind !== 'put') return write;
+    const job = { ...submitted, ...place };
+    return findCreatedJob(write)
+      ? { ...write, fields: job }
+      : { ...write, key: place.entry, fields: { job } };
+  });
+}
+
+interface Place {
+  readonly entry: EntryKey;
+  /** The lower tickets of this transaction. Its entries become visible one by one, so a grant checks for these. */
+  readonly follows: readonly number[];
+}
+
+/** Returns the places of the jobs that share their group with another of these jobs. */
+function assignPlaces(jobs: readonly JobRow[]): ReadonlyMap<JobId, Place> {
+  const waiting = jobs.flatMap(({ id, entry }) =>
+    entry && isGroupLine(entry.pk) ? { id, line: entry.pk, ticket: parseTicket(entry) } : [],
+  );
+  const places = new Map<JobId, Place>();
+  for (const line of new Set(waiting.map((job) => job.line))) {
+    const group = waiting.filter((job) => job.line === line);
+    if (group.length === 1) continue;
+    const tickets = group.map(({ ticket }) => ticket).sort((a, b) => a - b);
+    for (const [index, { id }] of group.entries()) {
+      const entry = ticketKey(line, Number(tickets[index]));
+      places.set(id, { entry, follows: tickets.slice(0, index) });
+    }
+  }
+  return places;
+}
+
+/** Submissions need no field that row-format.ts packs. Not unpacking keeps that code out of every queue's bundle. */
+export const asJob = (row: object) => row as JobRow;
+
+/** Returns the job whose row a write creates. */
+export function findCreatedJob(write: Write): JobRow | undefined {
+  const isCreation =
+    write.table === tables.jobs && write.kind === 'put' && write.key['sk'] === 'job';
+  return isCreation ? asJob(write.fields) : undefined;
+}
+
+const listCreatedJobs = (writes: readonly Write[]): readonly JobRow[] =>
+  writes.flatMap((write) => findCreatedJob(write) ?? []);
+
+/** Returns the job whose row or entry a write creates. */
+export function findSubmittedJob(write: Write): JobState | undefined {
+  if (write.table !== tables.jobs || write.kind !== 'put') return undefined;
+  return findCreatedJob(write) ?? Object(write.fields).job;
+}

@@ -1,0 +1,23 @@
+import { fatal } from '../../core/failures/failure.ts';
+import { sha256 } from '../../core/ids.ts';
+import type { JobRow } from '../row/job-row.ts';
+
+type JobInput = Partial<Pick<JobRow, 'id' | 'key' | 'input' | 'inputKey' | 'originalInputHash'>>;
+
+/** Compares two jobs with the same key. @throws Failure `job-key-conflict` if their inputs differ */
+export function requireSameJob(existing: JobInput, submitted: JobInput): void {
+  // A job that an operator has erased has no input left to compare.
+  if (existing.input === undefined && existing.inputKey === undefined) return;
+  // After a correction, both the original input and the new one are accepted.
+  if ([hashInput(existing), existing.originalInputHash].includes(hashInput(submitted))) return;
+  throw fatal(
+    'job-key-conflict',
+    `job key ${JSON.stringify(submitted.key)} was already used with a different input. Use a new key for a different job`,
+    { facts: { job: submitted.id } },
+  );
+}
+
+/** The key of a large input ends in its hash. */
+export function hashInput({ input, inputKey }: JobInput): string {
+  return inputKey === undefined ? sha256(String(input)) : inputKey.slice(-64);
+}
