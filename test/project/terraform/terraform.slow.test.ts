@@ -6,6 +6,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Lambda } from '@aws-sdk/client-lambda';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { env } from '../../infra/company-stacks.ts';
 import { Account } from '../stacks/account.ts';
 import { synthesizeFacts } from './cdk.ts';
 import { testDeployment } from './deployment.ts';
@@ -84,7 +85,8 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
   });
 
   it('leaves a paused queue paused', async () => {
-    const lambda = new Lambda();
+    const credentials = { accessKeyId: env.account, secretAccessKey: 'test' };
+    const lambda = new Lambda({ endpoint: account.endpoint, region: env.region, credentials });
     const { EventSourceMappings: [mapping] = [] } = await lambda.listEventSourceMappings({
       FunctionName: functionNames.Payout,
     });
