@@ -36,13 +36,13 @@ export class DevConnection {
     const body = Buffer.concat([Buffer.from(`${encode(args)}\n`), ...content]);
     const { host } = this.#url;
     const response = await this.#post(path, body).catch((cause: unknown) => {
-      const message = `lanekeeper dev doesn't answer at ${host}. Start it with "npx lanekeeper dev", or unset ${environmentVariables.dev} to use AWS`;
+      const message = `lanekeeper dev doesn't answer at ${host}. Start it with "npx --no-install lanekeeper dev", or unset ${environmentVariables.dev} to use AWS`;
       throw unavailable('dev-unreachable', message, { cause });
     });
     if (!response.isFromDev)
       throw fatal(
         'dev-refused',
-        `the server at ${host} is not lanekeeper dev. Start "npx lanekeeper dev", and load .lanekeeper/dev.env again`,
+        `the server at ${host} is not lanekeeper dev. Start "npx --no-install lanekeeper dev", and load .lanekeeper/dev.env again`,
       );
     if (response.status !== 200) throw fatal('dev-refused', response.text);
     return decodeAnswer(response.text);

@@ -52,7 +52,7 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
   const { stackName } = Stack.of(owner);
   if (imported.length > 0)
     Annotations.of(owner).addInfo(
-      `CDK can't see the settings of ${imported.map(({ node }) => node.path).join(' and ')}. To check them, run "npx lanekeeper doctor --stack ${Token.isUnresolved(stackName) ? 'STACK' : stackName}" after you deploy`,
+      `CDK can't see the settings of ${imported.map(({ node }) => node.path).join(' and ')}. To check them, run "npx --no-install lanekeeper doctor --stack ${Token.isUnresolved(stackName) ? 'STACK' : stackName}" after you deploy`,
     );
   addRules(owner, () => [
     {

@@ -192,7 +192,7 @@ function describeEnding(
 }
 
 const formatGroupRetry = (name: string, groupId: string): string =>
-  `npx lanekeeper groups retry ${name} ${quoteForShell(groupId)}`;
+  `npx --no-install lanekeeper groups retry ${name} ${quoteForShell(groupId)}`;
 
 function describeMessageEnding(event: MessageEnding, name: string, subject: string): Description {
   if (event.kind === 'message-done')

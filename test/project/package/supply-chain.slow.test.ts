@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { listFiles, pages } from '../docs/pages.ts';
 
 interface LockfileEntry {
   readonly integrity?: string;
@@ -52,6 +53,16 @@ describe('the lockfile', () => {
 
     expect(Object.keys(lockfile).length).toBeGreaterThan(100);
     expect(pathsWithoutHash).toEqual([]);
+  });
+});
+
+describe('a command that a page or a message suggests', () => {
+  it('never lets npx download a package with our name, which would run with the AWS credentials of its user', () => {
+    const unsafe = [...pages, ...listFiles('lib', '.ts')].filter((path) =>
+      /npx (-y |--yes )?lanekeeper/.test(readFileSync(path, 'utf8')),
+    );
+
+    expect(unsafe, 'Write "npx --no-install lanekeeper"').toEqual([]);
   });
 });
 

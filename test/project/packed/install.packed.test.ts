@@ -97,7 +97,9 @@ describe('the package in an empty project', () => {
 
     it('names all clients that a command lacks in one install line', async () => {
       await expect(
-        project.shell('npx lanekeeper doctor --stack shop --endpoint http://127.0.0.1:1'),
+        project.shell(
+          'npx --no-install lanekeeper doctor --stack shop --endpoint http://127.0.0.1:1',
+        ),
       ).rejects.toThrow(
         /npm install \S+cloudformation \S+cloudwatch \S+eventbridge \S+lambda \S+sns/,
       );
@@ -107,7 +109,7 @@ describe('the package in an empty project', () => {
       project.writeFile('lanekeeper.config.ts', '');
 
       await expect(
-        project.shell('npx lanekeeper dev --endpoint http://127.0.0.1:1'),
+        project.shell('npx --no-install lanekeeper dev --endpoint http://127.0.0.1:1'),
       ).rejects.toThrow(
         'npm install --save-dev @aws-sdk/client-dynamodb-streams @aws-sdk/client-sns',
       );

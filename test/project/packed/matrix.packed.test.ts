@@ -82,7 +82,9 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
         );
         await dev.waitForOutput(/ reloaded /);
 
-        await project.shell(`npx lanekeeper jobs submit download a --input '"data:,hello"'`);
+        await project.shell(
+          `npx --no-install lanekeeper jobs submit download a --input '"data:,hello"'`,
+        );
 
         await dev.waitForOutput(/download +a succeeded/);
       });

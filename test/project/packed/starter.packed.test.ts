@@ -38,10 +38,12 @@ describe('the project that lanekeeper init writes, on the oldest Node that it al
     await using dev = project.startDev();
     const [, url = ''] = await dev.waitForOutput(/^console +(\S+)\n/m);
 
-    await project.shell(page.findCommand('npx lanekeeper queues send'));
+    await project.shell(page.findCommand('npx --no-install lanekeeper queues send'));
     await dev.waitForOutput(/receipt +o-1 succeeded/);
 
-    expect(await project.shell(page.findCommand('npx lanekeeper jobs show'))).toMatch(/succeeded/);
+    expect(await project.shell(page.findCommand('npx --no-install lanekeeper jobs show'))).toMatch(
+      /succeeded/,
+    );
     expect(await (await fetch(url)).text()).toContain('<title>');
   });
 

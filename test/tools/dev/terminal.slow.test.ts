@@ -101,7 +101,7 @@ it('says how jobs and messages have ended, with only the frames of the user’s 
     '  at lanekeeper.config.mjs',
     'payout    bad failed with no-stock, and blocks group seller 7',
     'no-stock: nothing is left',
-    "To continue: npx lanekeeper groups retry payout 'seller 7'",
+    "To continue: npx --no-install lanekeeper groups retry payout 'seller 7'",
     'own       message ID became a dead letter',
     'no-stock: nothing is left',
     'own       message ID succeeded in TIME',

@@ -230,7 +230,7 @@ function formatBanner(running: RunningDev, { endpoint }: DevOptions): string[] {
     ),
     ...jobs
       .slice(0, 1)
-      .map((name) => `submit    npx lanekeeper jobs submit ${name} KEY --input JSON`),
+      .map((name) => `submit    npx --no-install lanekeeper jobs submit ${name} KEY --input JSON`),
     `settings  for your own processes: node --env-file=${envFile} SCRIPT`,
     `console   ${running.url}`,
   ];

@@ -15,7 +15,7 @@ const env = {
 };
 
 const npx = (...args: string[]) =>
-  execFileSync('npx', args, { env, encoding: 'utf8', stdio: 'pipe' });
+  execFileSync('npx', ['--no-install', ...args], { env, encoding: 'utf8', stdio: 'pipe' });
 const lanekeeper = (...args: string[]) =>
   npx('lanekeeper', ...args, '--stack', 'lanekeeper-starter');
 
