@@ -91,7 +91,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'under a rate, only the lowest free slots are offered',
     test: 'goes to one of two callers who both find the line idle',
-    edits: [[line, '.slice(0, room);', '.filter(() => room > 0);']],
+    edits: [[line, '? room : 0);', '? concurrency : 0);']],
   },
   {
     rule: 'under a rate, a slot says that it awaits its job’s start',
