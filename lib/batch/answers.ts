@@ -1,19 +1,38 @@
-import { type Failure, fatal, settingFailure } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { isError } from '../core/failures/failure-text.ts';
 import type { brand } from '../core/ids.ts';
 import { durations } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { type Duration, formatDuration } from '../core/time.ts';
+import { isPromise } from '../core/values/json.ts';
 import type { Outcome } from './run-batch.ts';
 
 /** What the `done` and `retryLater` of a handler's context return. */
 export type MessageAnswer = DoneWithWritesAnswer | RetryLaterAnswer;
 
-/** How the user's code has answered for one message. The kind `done` stands for a handler that returned nothing. */
+/** How the user's code has answered for one message. The kind `done` stands for a handler that returned no answer. */
 export type CheckedAnswer = Answer<'done'> | MessageAnswer;
 
-/** The promise of a handler. If it resolves to nothing, the message is done. */
-export type HandlerPromise<A = never> = Promise<OrNothing<A>>;
+/**
+ * The promise of a handler. When it resolves, the message is done, and a value such as the response of an API is ignored.
+ *
+ * A value that stands for a failure or for unfinished work fails the message with `no-answer`. Examples are an error,
+ * `false`, a response that is not `ok`, a batch response and a list of promises.
+ */
+export type HandlerPromise<A = never> = Promise<OrNothing<A | IgnoredValue>>;
+
+/** What a handler may return to no effect. */
+type IgnoredValue =
+  | string
+  | number
+  | bigint
+  | true
+  | null
+  | readonly OrNothing<IgnoredValue>[]
+  | (object & { readonly [Field in TellingField]?: never });
+
+/** By these fields the compiler recognizes an answer, a batch response, an error, a promise, a function and a list. */
+type TellingField = typeof brand | 'batchItemFailures' | 'stack' | 'then' | 'apply' | 'flatMap';
 
 /** An answer, or no value, which means that the message is done. */
 // biome-ignore lint/suspicious/noConfusingVoidType: `undefined` would refuse a function that returns `Promise<void>`.
@@ -23,14 +42,14 @@ export type OrNothing<A> = A | void;
  * The promise of `handleBatch`. If it resolves to nothing, all messages are done. With
  * `retryLater(…)`, all of them wait.
  *
- * To let only some messages fail, return a list with one result per message, in order: `undefined` for a success, the
- * result of `retryLater`, or the error that `handle` would throw. The list may stop at the first error or `retryLater`.
+ * To let only some messages fail, return a list with one result per message, in order: what `handle` would return,
+ * or the error that it would throw. The list may stop at the first error or `retryLater`.
  *
  * The later messages of that group or key are passed to `handleBatch` again, whatever their results. If a shorter list
  * has nothing but errors, each message runs again alone.
  */
 export type BatchPromise<A = never> = HandlerPromise<
-  Exclude<A, DoneWithWritesAnswer> | readonly OrNothing<A | Error>[]
+  Exclude<A, DoneWithWritesAnswer> | readonly OrNothing<A | Error | IgnoredValue>[]
 >;
 
 /** What a job's `run` may return: its output, `job.complete(…)` or `job.retryLater(…)`. */
@@ -122,30 +141,69 @@ function createAnswer<A extends Answer<string>>(fields: object): A {
   return Object.freeze(Object.defineProperty(fields, answerMark, { value: true })) as A;
 }
 
-/** Stands for a handler that has returned nothing. */
+/** Stands for a handler that has returned nothing, or a value that is ignored. */
 export const plainDone: Answer<'done'> = createAnswer({ kind: 'done' });
 
 /**
  * Turns the answer of a `fifoHandler` or a `streamHandler` into an outcome.
  *
- * @throws Failure `no-answer` if the answer is not of an allowed kind
+ * @throws Failure `no-answer` if it is neither of an allowed kind nor a value to ignore
  */
 export function decidePlainOutcome(
   allowedKinds: readonly ('done' | 'retry-later')[],
-  answer: unknown = plainDone,
+  returned: unknown,
 ): Outcome {
-  if (!isAnswer<Answer<'done'> | RetryLaterAnswer>(answer, allowedKinds))
-    throw invalidAnswerFailure('handle must return nothing', answer);
+  const answer = isAnswer<Answer<'done'> | RetryLaterAnswer>(returned, allowedKinds)
+    ? returned
+    : ignoreValue(returned);
   return answer.kind === 'done' ? { kind: 'done' } : { kind: 'deferred', delay: answer.after };
 }
 
-/** Checks what the user's code returned. @throws Failure `no-answer` if it is not an answer */
-export function requireAnswer(answer: unknown = plainDone): CheckedAnswer {
-  if (isMessageAnswer(answer)) return answer;
-  throw invalidAnswerFailure(
-    'a handler must return nothing, done({ writes }) or retryLater(…)',
-    answer,
-  );
+/** Checks what the user's code returned. @throws Failure `no-answer` if it is neither an answer nor a value to ignore */
+export function requireAnswer(returned: unknown): CheckedAnswer {
+  return isMessageAnswer(returned) ? returned : ignoreValue(returned);
+}
+
+function ignoreValue(returned: unknown): Answer<'done'> {
+  const values = [returned].flat(3);
+  silenceRejections(values);
+  const problem = values.map(explainUnfinished).find((text) => text !== undefined);
+  if (problem === undefined) return plainDone;
+  const list = Array.isArray(returned) ? 'an array with ' : '';
+  throw fatal('no-answer', `the handler returned ${list}${problem}`);
+}
+
+/** An unhandled rejection would end the process, and with it the work of other groups. */
+function silenceRejections(values: readonly unknown[]): void {
+  // Other thenables are left alone, because `then` would start the query of a library such as Knex.
+  for (const value of values) if (isPromise(value)) value.catch(() => {});
+}
+
+/** Says why a value doesn't show a success. It leaves out the content, which may be personal data. */
+function explainUnfinished(value: unknown): string | undefined {
+  const fields = Object(value);
+  const failure = describeFailure(value);
+  if (failure)
+    return `${failure}. Throw an error to fail the message, or return nothing if it is done`;
+  if (typeof fields.then === 'function') return 'a promise. Await it, as with Promise.all';
+  if (typeof value === 'function' || /Generator$/.test(fields[Symbol.toStringTag]))
+    return 'a function or a generator, whose code has not run. Run it in the handler';
+  if (hasAnswerMark(value) || fields.kind === 'retry-later' || Array.isArray(fields.writes))
+    return 'writes or a delay that would have no effect. Return the result of its own done({ writes }) or retryLater(…) unchanged';
+  return undefined;
+}
+
+function describeFailure(value: unknown): string | undefined {
+  const fields = Object(value);
+  // A result of `Promise.allSettled` has no other fields, unlike an order that was rejected.
+  const isRejection =
+    fields.status === 'rejected' && Object.keys(fields).join() === 'status,reason';
+  if (value === false) return 'false';
+  if (isError(value) || isRejection) return 'an error';
+  if (fields.ok === false) return 'a response that is not ok';
+  return 'batchItemFailures' in fields || 'itemIdentifier' in fields
+    ? 'a batch response'
+    : undefined;
 }
 
 /** How `handleBatch` ended for one message. */
@@ -154,11 +212,9 @@ export type BatchResult = CheckedAnswer | { readonly kind: 'threw'; readonly err
 /** Checks what `handleBatch` returned for `count` messages. @throws Failure `no-answer` */
 export function requireBatchResults(returned: unknown, count: number): readonly BatchResult[] {
   if (!Array.isArray(returned)) return expandSingleResult(count, returned);
-  if (returned.some((result) => result instanceof Promise)) {
-    // An unhandled rejection would end the process, and with it the work of other groups.
-    void Promise.allSettled(returned);
+  silenceRejections(returned.flat(3));
+  if (returned.some(isPromise))
     throw fatal('no-answer', 'handleBatch returned an array of promises. Await them first');
-  }
   // `Array(count)` has gaps until it is filled, and a message that was forgotten must not pass for done.
   if (Object.keys(returned).length < returned.length)
     throw fatal('no-answer', 'handleBatch returned an array with gaps. Set each of its results');
@@ -176,13 +232,9 @@ export function requireBatchResults(returned: unknown, count: number): readonly 
 }
 
 /** Applies one result to all messages. If this throws for several, `handleBatch` is called again for each one alone. */
-function expandSingleResult(count: number, result: unknown = plainDone): readonly BatchResult[] {
-  if (isError(result)) throw result;
-  if (!isMessageAnswer(result))
-    throw invalidAnswerFailure(
-      'handleBatch must return nothing, retryLater(…) or an array of results',
-      result,
-    );
+function expandSingleResult(count: number, returned: unknown): readonly BatchResult[] {
+  if (isError(returned)) throw returned;
+  const result = requireAnswer(returned);
   if (result.kind !== 'done-with-writes' || count === 1) return Array(count).fill(result);
   // Each message has its own transaction, so a crash between two of them would lose or repeat shared writes.
   throw fatal(
@@ -191,13 +243,8 @@ function expandSingleResult(count: number, result: unknown = plainDone): readonl
   );
 }
 
-function requireBatchResult(result: unknown = plainDone): BatchResult {
-  if (isMessageAnswer(result)) return result;
-  if (isError(result)) return { kind: 'threw', error: result };
-  throw invalidAnswerFailure(
-    'each result of handleBatch must be undefined, done({ writes }), retryLater(…) or an error',
-    result,
-  );
+function requireBatchResult(result: unknown): BatchResult {
+  return isError(result) ? { kind: 'threw', error: result } : requireAnswer(result);
 }
 
 const isMessageAnswer = (value: unknown): value is CheckedAnswer =>
@@ -215,14 +262,8 @@ function hasAnswerMark(value: unknown): value is Answer<string> {
   return typeof value === 'object' && value !== null && answerMark in value;
 }
 
-/** Shows only the type of a wrong return value, because its content may be personal data. */
-function invalidAnswerFailure(expectation: string, value: unknown): Failure {
-  return fatal('no-answer', `${expectation}, got ${describeType(value)}`);
-}
-
 function describeType(value: unknown): string {
   if (value === null || value === undefined || Number.isNaN(value)) return String(value);
-  if (hasAnswerMark(value)) return `the answer "${value.kind}"`;
   if (Array.isArray(value)) return 'an array';
   return typeof value === 'object' ? 'another object' : `a ${typeof value}`;
 }

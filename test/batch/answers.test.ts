@@ -58,14 +58,20 @@ describe('a handler', () => {
   });
 
   it.each([
-    { value: [undefined], expectedText: 'got an array' },
-    { value: { batchItemFailures: [] }, expectedText: 'got another object' },
-    { value: { kind: 'done' }, expectedText: 'got another object' },
-    { value: { ...retryLater({ after: minutes(1) }) }, expectedText: 'got another object' },
-    { value: 'done', expectedText: 'got a string' },
-    { value: null, expectedText: 'got null' },
+    { value: false, expectedText: 'returned false. Throw an error' },
+    { value: new Error('no'), expectedText: 'returned an error' },
+    { value: new Response('', { status: 500 }), expectedText: 'a response that is not ok' },
+    { value: { batchItemFailures: [] }, expectedText: 'a batch response' },
+    { value: [{ itemIdentifier: 'A1' }], expectedText: 'a batch response' },
+    { value: [[Promise.resolve()]], expectedText: 'an array with a promise. Await it' },
+    { value: [{ status: 'rejected', reason: 'no' }], expectedText: 'an array with an error' },
+    { value: async () => {}, expectedText: 'whose code has not run' },
+    { value: (async function* () {})(), expectedText: 'whose code has not run' },
+    { value: { writes: [] }, expectedText: 'would have no effect' },
+    { value: [retryLater({ after: minutes(1) })], expectedText: 'would have no effect' },
+    { value: { ...retryLater({ after: minutes(1) }) }, expectedText: 'would have no effect' },
   ])(
-    'that returns $value instead of an answer fails its message',
+    'that returns a failure or unfinished work fails its message: $value',
     async ({ value, expectedText }) => {
       const backend = new QueueBackend();
       const handle = async (): Promise<never> => value as never;
@@ -90,6 +96,40 @@ describe('a handler', () => {
       expect(failedIds(await handler(sqsEvent('A1'), contextWithoutDeadline))).toEqual([]);
 
     expect(backend.log).toEqual(['message-done A1', 'message-done A1']);
+  });
+
+  it.each([
+    { value: { trackingId: 't-1', kind: 'parcel' } },
+    { value: { orderId: 'o-1', status: 'rejected', reason: 'sold out' } },
+    { value: new Response('') },
+    { value: [{ rows: 1 }, undefined] },
+    { value: { id: 7 } as Record<string, unknown> },
+    { value: 'shipped' },
+    { value: 0 },
+    { value: null },
+  ])('that returns the result of its work is done: $value', async ({ value }) => {
+    const ship = async () => value;
+    const handleBatch = (messages: readonly unknown[]) => Promise.all(messages.map(ship));
+
+    for (const code of [
+      { handle: ship },
+      { handleBatch },
+      { handleBatch: async () => ({ value }) },
+    ]) {
+      const settings = { parse, ...code };
+      for (const handler of [
+        fifoHandler(settings),
+        createQueueHandler(settings, new QueueBackend()),
+      ])
+        expect(failedIds(await handler(sqsEvent('A1', 'A2'), contextWithoutDeadline))).toEqual([]);
+    }
+  });
+
+  it('that returns promises which reject fails its message, and not the process', async () => {
+    const handle = async () => [Promise.reject(new Error('late'))] as never;
+    const handler = fifoHandler({ parse, observe: silent, handle });
+
+    expect(failedIds(await handler(sqsEvent('A1'), contextWithoutDeadline))).toEqual(['A1']);
   });
 
   it('is not affected by an observer that throws or rejects', async () => {

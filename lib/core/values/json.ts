@@ -40,6 +40,10 @@ export function tryParseJson(text: string, parse: ParseJson = JSON.parse): Json 
 export const isBytes = (value: unknown): value is Uint8Array =>
   ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === 'Uint8Array';
 
+/** `instanceof` alone misses the promises of another realm, such as those of Node's modules under Jest. */
+export const isPromise = (value: unknown): value is Promise<unknown> =>
+  value instanceof Promise || Object(value)[Symbol.toStringTag] === 'Promise';
+
 /** Whether UTF-8 can carry a text. It can't if `slice` has cut a character such as an emoji in half. */
 export const isWellFormed = (text: string): boolean => !/[\ud800-\udfff]/u.test(text);
 

@@ -13,7 +13,7 @@ interface PlannedRecord {
   readonly key: string | null;
   readonly gap: number;
   readonly duration: number;
-  readonly end: 'done' | 'throw' | 'null' | 'never';
+  readonly end: 'done' | 'throw' | 'false' | 'never';
 }
 
 const plan: fc.Arbitrary<readonly PlannedRecord[]> = fc.array(
@@ -24,7 +24,7 @@ const plan: fc.Arbitrary<readonly PlannedRecord[]> = fc.array(
     duration: fc.oneof(fc.integer({ min: 0, max: 50 }), fc.integer({ min: 0, max: 9_500 })),
     end: fc.oneof(
       { weight: 8, arbitrary: fc.constant('done' as const) },
-      { weight: 1, arbitrary: fc.constantFrom('throw' as const, 'null' as const) },
+      { weight: 1, arbitrary: fc.constantFrom('throw' as const, 'false' as const) },
       { weight: 1, arbitrary: fc.constant('never' as const) },
     ),
   }),
@@ -84,7 +84,7 @@ async function runPlan(all: readonly PlacedRecord[], concurrency: number) {
     await clock.sleep(ms(duration));
     log.push({ id, group, time: clock.now(), kind: end === 'done' ? 'done' : 'ended' });
     if (end === 'throw') throw new Error('no');
-    return (end === 'done' ? undefined : null) as never;
+    return (end === 'done' ? undefined : false) as never;
   }
   const handler = streamHandler({
     margin: ms(2_000),

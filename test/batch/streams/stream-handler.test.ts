@@ -139,7 +139,7 @@ describe('a Kinesis handler', () => {
   });
 
   it.each([
-    ['null', null],
+    ['false', false],
     ['retryLater', retryLater({ after: seconds(1) })],
     ['writes', done({ writes: [] })],
   ])('fails a record if its handler returns %s instead of nothing', async (_, answer) => {

@@ -49,12 +49,16 @@ it('rejects wrong ways to parse and read bodies', () => {
 it('rejects missing and wrong answers', () => {
   // @ts-expect-error a handler that does not wait for its work
   fifoHandler({ schema: Order, handle() {} });
-  // @ts-expect-error a response that was not checked
-  fifoHandler({ schema: Order, handle: () => fetch('https://example.com') });
+  // @ts-expect-error promises that nobody awaits
+  fifoHandler({ schema: Order, handle: async () => [fetch('https://example.com')] });
+  // @ts-expect-error false in place of an error
+  fifoHandler({ schema: Order, handle: async () => (await fetch('https://example.com')).ok });
+  // @ts-expect-error an error that is not thrown
+  fifoHandler({ schema: Order, handle: async () => new Error('no') });
   // @ts-expect-error done without calling it
   defineQueue({ name: 'q', schema: Order, async handle(_, { done }) { return done; } });
-  // @ts-expect-error only the context creates answers
-  fifoHandler({ schema: Order, async handle() { return { kind: 'done' }; } });
+  // @ts-expect-error the response of the handler before its migration
+  fifoHandler({ schema: Order, async handle() { return { batchItemFailures: [] }; } });
   // @ts-expect-error a handler must return a promise
   fifoHandler({ schema: Order, handle() { } });
   // @ts-expect-error retryLater needs a backend
