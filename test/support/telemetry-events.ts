@@ -18,6 +18,7 @@ const message = {
 const job = {
   at: testTime(7),
   job: 'copy-0123456789abcdef0123456789abcdef' as JobId,
+  key: 'report-7',
   groupId: 'tenant-a',
   generation: 2,
   version: 3,

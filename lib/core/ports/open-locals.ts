@@ -10,7 +10,7 @@ export interface OpenLocal {
 /**
  * Returns the open environments, oldest first.
  *
- * It is on `globalThis`, because a test may load the ES modules while its app loads the CommonJS build.
+ * The list is on `globalThis`, because a test may load the ES modules while its app loads the CommonJS build.
  */
 export function getOpenLocals(): OpenLocal[] {
   const field = Symbol.for('lanekeeper.openLocals');

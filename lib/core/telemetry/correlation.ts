@@ -13,6 +13,8 @@ export interface Correlation {
   /** The counted failures of the message, plus one. */
   readonly attempt?: number | undefined;
   readonly job?: string;
+  /** The key with which the job was submitted. */
+  readonly key?: string;
   readonly generation?: number;
   readonly version?: number;
   readonly attemptId?: string | undefined;
@@ -21,21 +23,29 @@ export interface Correlation {
   readonly span_id?: string;
 }
 
-/** Invocations share no state through this: each value ends with the work that it was stored for. */
-const currentWork = new AsyncLocalStorage<{
+/**
+ * The storage is on `globalThis`, because in a workspace the logger and the handler may import two copies of this library.
+ * Invocations share no state through it: each value ends with the work that it was stored for.
+ */
+function getWorkStorage(): AsyncLocalStorage<{
   correlation: Correlation;
   readonly body: string | undefined;
-}>();
+}> {
+  const field = Symbol.for('lanekeeper.currentWork');
+  Object(globalThis)[field] ??= new AsyncLocalStorage();
+  return Object(globalThis)[field];
+}
 
 /**
  * Returns the correlation of the message that the calling code is processing, even while groups run in parallel.
- * It is empty outside of a handler.
+ * It is empty outside of a handler that has `logObserver` among its observers.
  *
  * @example
  * const log = pino({ mixin: getCorrelation });
  */
 export function getCorrelation(): Correlation {
-  return currentWork.getStore()?.correlation ?? {};
+  // pino adds the fields of a line to the object that it gets, so each call returns a new one.
+  return { ...getWorkStorage().getStore()?.correlation };
 }
 
 /**
@@ -50,14 +60,14 @@ export function correlationReplacer(key: string, value: unknown): unknown {
 
 /** Returns the body of the message that the calling code is processing. */
 export function getCurrentBody(): string | undefined {
-  return currentWork.getStore()?.body;
+  return getWorkStorage().getStore()?.body;
 }
 
 /** Runs work with its own correlation, which extends that of the surrounding work. */
 export const runWithCorrelation: Instrument = (work, run) => {
   const correlation = { ...getCorrelation(), ...describeWork(work) };
   const body = work.kind === 'message' ? work.record.body : getCurrentBody();
-  return currentWork.run({ correlation, body }, run);
+  return getWorkStorage().run({ correlation, body }, run);
 };
 
 function describeWork(work: TracedWork): Correlation {
@@ -71,8 +81,8 @@ function describeWork(work: TracedWork): Correlation {
 
 /** The job's group replaces that of its command, which is only a hash. */
 export function addJobToCorrelation(fields: JobFields): void {
-  const { job, groupId, generation, version, attemptId } = fields;
-  const work = currentWork.getStore();
+  const { job, key, groupId, generation, version, attemptId } = fields;
+  const work = getWorkStorage().getStore();
   if (work)
-    work.correlation = { ...work.correlation, job, groupId, generation, version, attemptId };
+    work.correlation = { ...work.correlation, job, key, groupId, generation, version, attemptId };
 }

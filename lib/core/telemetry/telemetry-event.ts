@@ -183,6 +183,8 @@ export interface MessageFields {
 /** Identifies the job and the attempt of a {@link TelemetryEvent}. */
 export interface JobFields {
   job: JobId;
+  /** The key with which the job was submitted. */
+  key: string;
   groupId: string;
   generation: number;
   version: number;

@@ -1,6 +1,6 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import * as v from 'valibot';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
 import { telemetryFormats } from '../../../lib/core/telemetry/formats.ts';
 import {
@@ -58,6 +58,7 @@ describe('logObserver', () => {
         sequenceNumber: expect.any(String),
         attempt: 1,
         job,
+        key: 'a',
         generation: 1,
         attemptId: expect.any(String),
         requestId: expect.any(String),
@@ -88,6 +89,36 @@ describe('logObserver', () => {
         .map(({ body }) => body);
     expect(bodies('message-failed')).toEqual([undefined, 'bad']);
     expect(bodies('message-done')).toEqual([undefined, undefined]);
+  });
+});
+
+describe('getCorrelation', () => {
+  const run = (handle: () => Promise<void>) =>
+    fifoHandler({ parse: String, observe: logObserver(createLogger()), handle })(
+      { Records: [sqsRecord('A1')] },
+      contextWithTimeLeft(60_000),
+    );
+
+  it('keeps the fields of one line out of later lines, although pino adds them to its result', async () => {
+    await run(async () => {
+      Object.assign(getCorrelation(), { email: 'ada@example.com' });
+    });
+
+    expect(lines()).toMatchObject([{ kind: 'message-done' }]);
+    expect(lines()[0]).not.toHaveProperty('email');
+  });
+
+  it('works in a logger that imports another copy of lanekeeper', async () => {
+    vi.resetModules();
+    const copy = await import('../../../lib/core/telemetry/correlation.ts');
+    let correlation = {};
+
+    await run(async () => {
+      correlation = copy.getCorrelation();
+    });
+
+    expect(copy.getCorrelation).not.toBe(getCorrelation);
+    expect(correlation).toMatchObject({ groupId: 'A', messageId: 'A1' });
   });
 });
 
