@@ -30,7 +30,7 @@ export const compileCacheEnv = { NODE_COMPILE_CACHE: resolve('node_modules/.cach
 /** Runs a command in this process. Calls must not overlap, because each replaces `process.env` while it runs. */
 export async function runCli(
   args: readonly string[],
-  settings: CliSettings & Pick<Shell, 'source' | 'ask'> = {},
+  settings: CliSettings & Partial<Pick<Shell, 'source' | 'ask' | 'progress'>> = {},
 ): Promise<CliResult> {
   const originalEnv = process.env;
   const output = { stdout: '', stderr: '' };
@@ -44,7 +44,7 @@ export async function runCli(
       cwd: settings.cwd ?? process.cwd(),
       print: write('stdout'),
       log: write('stderr'),
-      progress: { setDetail() {}, end() {} },
+      progress: settings.progress ?? { setDetail() {}, end() {} },
       source: settings.source,
       ask: settings.ask,
       waitForInterrupt: () => new Promise(() => {}),

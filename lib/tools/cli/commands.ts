@@ -110,6 +110,7 @@ export async function runCommand(argv: readonly string[], rawShell: Host): Promi
 
   const args = argv.slice(match.name.split(' ').length);
   shell.progress.setDetail(() => match.name);
+  if (flags.includes('--json')) shell.progress.end();
   try {
     const command = await match.load();
     if (wantsHelp) {
