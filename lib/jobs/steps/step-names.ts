@@ -54,7 +54,7 @@ export class StepNames {
     if (missing.length === 0) return;
     const rest = missing.length > 3 ? ` and ${missing.length - 3} more` : '';
     throw stepsChangedFailure(
-      `${missing.slice(0, 3).join(', ')}${rest}, which its code no longer calls before it starts new work`,
+      `${missing.slice(0, 3).join(', ')}${rest}, but its code now starts other work first, as after a step was inserted, renamed or removed`,
     );
   }
 }
@@ -73,6 +73,6 @@ export function requireSameWait(
 function stepsChangedFailure(saved: string): Failure {
   return transient(
     'steps-changed',
-    `the job has saved ${saved}. Deploy code that does, then retry the job. To change steps, raise codeVersion and branch on job.codeVersion`,
+    `the job has saved ${saved}. Deploy code that begins with what is saved, then retry the job. To change steps, raise codeVersion and branch on job.codeVersion`,
   );
 }

@@ -304,7 +304,9 @@ describe('new code for a job that is under way', () => {
       {
         failure: {
           code: 'steps-changed',
-          message: expect.stringMatching(/step "charge".* then retry the job/),
+          message: expect.stringMatching(
+            /step "charge".* starts other work first.* then retry the job/,
+          ),
         },
       },
     );
