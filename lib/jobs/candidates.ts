@@ -14,6 +14,7 @@ import { type Failure, fatal } from '../core/failures/failure.ts';
 import { ownOutage } from '../core/failures/own-errors.ts';
 import { checkKeyText, encodeKey, type JobId } from '../core/ids.ts';
 import { isOwnUpload, type ObjectInfo, type StoredObjectInfo } from '../core/ports/bucket.ts';
+import { isSet } from '../core/values/dynamodb-json.ts';
 import { isBytes } from '../core/values/json.ts';
 import type { AttemptState } from './attempt/attempt.ts';
 import type { Ending } from './attempt/ending/end-attempt.ts';
@@ -205,7 +206,7 @@ function listTexts(value: unknown): readonly string[] {
   const parts = new Set([value]);
   for (const part of parts) {
     if (typeof part !== 'object' || part === null || isBytes(part)) continue;
-    const isList = Array.isArray(part) || part instanceof Set;
+    const isList = Array.isArray(part) || isSet(part);
     for (const inner of isList ? part : Object.entries(part).flat()) parts.add(inner);
   }
   return [...parts].filter((part) => typeof part === 'string');

@@ -16,6 +16,7 @@ import type { Backend } from '../core/ports/backend.ts';
 import { copyArgument } from '../core/values/copy-argument.ts';
 import type { JobClient } from '../jobs/client/client.ts';
 import type { Job, JobDefinition } from '../jobs/define/define-job.ts';
+import { PartialReads } from '../jobs/tables/partial-reads.ts';
 import { createTableReader, type Tables } from '../jobs/tables/reader.ts';
 import { carryPermissions, type Permissions, requireUse } from '../jobs/tables/uses.ts';
 import type { Writes } from '../jobs/tables/writes.ts';
@@ -81,15 +82,17 @@ export function bindCode<Item, Used>(
   permissions: Permissions,
 ): Pick<MessageHandler, 'handle'> | Pick<BatchHandler, 'handleBatch'> {
   const jobs = createJobClient(backend, permissions);
-  const tables = createTableReader(backend, permissions);
   async function run(parent: HandlerContext, call: (context: QueueContext<Used>) => unknown) {
     const answers = new AnswerTracker();
     const requests = new Requests();
+    const partialReads = new PartialReads();
     async function finish(returned: unknown): Promise<void> {
       // A call inside `forEach(async …)` counts as awaited, although the handler hasn't waited for it.
       await requests.waitForAll();
       requests.throwDroppedError();
       answers.requireReturned(returned);
+      for (const answer of [returned].flat())
+        await partialReads.refuseLoss(backend, 'done', Object(answer).writes);
     }
     const returned = await call({
       ...carryPermissions(permissions),
@@ -98,7 +101,7 @@ export function bindCode<Item, Used>(
       remaining: parent.remaining,
       lambdaContext: parent.lambdaContext,
       jobs: trackChanges(jobs, requests) as JobClient<Used>,
-      tables: tables as Tables<Used>,
+      tables: createTableReader(backend, permissions, partialReads) as Tables<Used>,
       done: (settings) => answers.track('done({ writes })', done(copyArgument(settings))),
       retryLater: (settings) => answers.track('retryLater(…)', retryLater(settings)),
     });

@@ -45,11 +45,12 @@ describe("DynamoDB's JSON format", () => {
   });
 
   it.each<[string, AttributeValue, Row[string]]>([
-    ['texts', { SS: ['a', 'b'] }, ['a', 'b']],
-    ['numbers', { NS: ['1', '2.5'] }, [1, 2.5]],
-    ['bytes', { BS: ['Zm9v'] }, ['Zm9v']],
-  ])('reads a set of %s as a list', (_, value, list) => {
-    expect(unmarshall({ value })).toEqual({ value: list });
+    ['texts', { SS: ['a', 'b'] }, new Set(['a', 'b'])],
+    ['numbers', { NS: ['1', '2.5'] }, new Set([1, 2.5])],
+    ['bytes', { BS: ['Zm9v'] }, new Set([new Uint8Array([102, 111, 111])])],
+  ])('reads a set of %s and writes it back as a set', (_, value, set) => {
+    expect(unmarshall({ value })).toEqual({ value: set });
+    expect(marshall({ value: set })).toEqual({ value });
   });
 
   it.each([
@@ -88,7 +89,7 @@ describe("DynamoDB's JSON format", () => {
     expect(unmarshall({ list: { L: [n] }, map: { M: { n } }, set: { NS: [n.N] } })).toEqual({
       list: [1e17],
       map: { n: 1e17 },
-      set: [1e17],
+      set: new Set([1e17]),
     });
   });
 
@@ -102,8 +103,8 @@ describe("DynamoDB's JSON format", () => {
 
     const row = unmarshall({ ...item, set: { NS: [N] } });
 
-    expect([`${row['top']}`, `${row['set']}`]).toEqual([N, N]);
-    expect(marshall(row)).toEqual({ ...item, set: { L: [{ N }] } });
+    expect([row['top'], ...Object(row['set'])].map(String)).toEqual([N, N]);
+    expect(marshall(row)).toEqual({ ...item, set: { NS: [N] } });
   });
 
   it('preserves any row of JSON, bytes and large integers', () => {

@@ -80,11 +80,13 @@ class Money {
   }
 }
 
-describe.each(Object.entries(places))('a value that would be lost as %s', (_, handOver) => {
+describe.each(Object.entries(places))('a value that would be lost as %s', (place, handOver) => {
+  const isRow = /^(write|projection)/.test(place);
+
   it.each([
     new Error('s3cret'),
     new Map([['a', 's3cret']]),
-    new Set(['s3cret']),
+    ...(isRow ? [] : [new Set(['s3cret'])]),
     new Response('s3cret'),
     new URL('https://example.com/s3cret'),
     new ArrayBuffer(1),

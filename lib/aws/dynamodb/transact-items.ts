@@ -9,7 +9,8 @@ import { buildTransactItem } from './dynamo-format.ts';
 import type { DynamoStore } from './dynamo-store.ts';
 
 /**
- * Converts writes into items for a `TransactWriteItems` request that you send with your own SDK client.
+ * Converts writes into items for a `TransactWriteItemsCommand` that you send with your own `DynamoDBClient`. They are
+ * marshalled already, so the DocumentClient's `TransactWriteCommand` would fail with a `ValidationError`.
  *
  * A submission takes one item, or two if its job has a group or a limit. If the job exists already, DynamoDB refuses
  * your whole transaction.

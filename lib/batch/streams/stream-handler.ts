@@ -89,7 +89,7 @@ const settingNames: SettingNames<StreamSettings<'kinesis', unknown>> = {
  * there on again, even those that were processed, so your handler must be idempotent. The event source mapping needs
  * `ReportBatchItemFailures`, and for Kafka the provisioned mode. Otherwise Lambda ignores the checkpoint.
  *
- * Kinesis and Kafka bodies are decoded from base64 as UTF-8. A DynamoDB body is `{ old, new }`, with plain values. An
+ * Kinesis and Kafka bodies are decoded from base64 as UTF-8. A DynamoDB body is `{ old, new }`, with plain values and `Set`s. An
  * invalid body fails its record, until the retry limit and on-failure destination of the event source mapping apply.
  * For DynamoDB, set its maximum record age below 24 hours, so that a failing record reaches that destination before it
  * expires.

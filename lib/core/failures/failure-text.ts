@@ -1,4 +1,4 @@
-import { rowFormat } from '../values/dynamodb-json.ts';
+import { formatWithoutSets } from '../values/dynamodb-json.ts';
 import { countBytes, type Json, toWellFormed } from '../values/json.ts';
 import { formatIssues, type Issue } from '../values/schema.ts';
 import { checkValue, isPlainData, type ValueFormat } from '../values/values.ts';
@@ -75,7 +75,7 @@ function toStorableFact(facts: FailureFacts, name: string): Json | undefined {
   const json = JSON.stringify(facts[name]);
   // The facts are nested inside a job's row, which uses up four of DynamoDB's levels.
   // At module level, this object would stay in every bundle, because esbuild doesn't drop a spread.
-  const factFormat = { ...rowFormat, maxDepth: rowFormat.maxDepth - 4 };
+  const factFormat = { ...formatWithoutSets, maxDepth: formatWithoutSets.maxDepth - 4 };
   // JSON that DynamoDB's own types can't hold, such as 1e-200, is kept as text.
   return findFactProblem(facts[name], factFormat) === undefined ? JSON.parse(json) : json;
 }

@@ -1,5 +1,5 @@
 import { type Failure, fatal } from '../failures/failure.ts';
-import { rowFormat } from '../values/dynamodb-json.ts';
+import { isSet, rowFormat } from '../values/dynamodb-json.ts';
 import { isNumeric } from '../values/dynamodb-number.ts';
 import { checkValue } from '../values/values.ts';
 import type { Condition, Write } from './store.ts';
@@ -65,7 +65,7 @@ function countConditions(conditions: readonly Condition[]): number {
 }
 
 const isRecord = (value: unknown): boolean =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+  typeof value === 'object' && value !== null && !Array.isArray(value) && !isSet(value);
 
 const isFieldName = (name: unknown): boolean => typeof name === 'string' && name !== '';
 

@@ -2,7 +2,7 @@ import { type Failure, isFailure } from '../failures/failure.ts';
 import { ownOutage } from '../failures/own-errors.ts';
 import type { InvocationScope } from '../invocation/invocation-scope.ts';
 import { type Duration, milliseconds, multiply } from '../time.ts';
-import type { RowScalar, RowValue } from '../values/dynamodb-json.ts';
+import type { RowScalar, RowSet, RowValue } from '../values/dynamodb-json.ts';
 import type { Jsonable } from '../values/values.ts';
 import type { Random } from './clock.ts';
 import type { KeyValue, PrimaryKey } from './table.ts';
@@ -119,7 +119,7 @@ type InterfaceValue = object & {
 /** Equals `W`, a projection's change, if DynamoDB can store its values and it has no unknown field. */
 export type JsonableWrite<W> = {
   [K in keyof W]: K extends 'fields' | 'set' | 'add' | 'append'
-    ? Jsonable<W[K], RowScalar>
+    ? Jsonable<W[K], RowScalar | RowSet>
     : K extends 'kind' | 'table' | 'key' | 'when' | 'remove'
       ? W[K]
       : never;

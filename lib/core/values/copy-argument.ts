@@ -1,4 +1,5 @@
 import { fromDate, toDate } from '../time.ts';
+import { isSet } from './dynamodb-json.ts';
 import { isBytes } from './json.ts';
 import { isSchema } from './schema.ts';
 import { isPlainData } from './values.ts';
@@ -19,6 +20,7 @@ export function copyArgument<Argument>(argument: Argument): Argument {
 
 function copy(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(copy);
+  if (isSet(value)) return new Set([...value].map(copy));
   // The `slice` of a `Buffer` would share its memory.
   if (isBytes(value)) return Uint8Array.prototype.slice.call(value);
   const time = fromDate(value);

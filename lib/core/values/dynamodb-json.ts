@@ -36,11 +36,19 @@ export type RowValue =
   | boolean
   | null
   | Uint8Array
+  | RowSet
   | readonly RowValue[]
   | { readonly [field: string]: RowValue | undefined };
 
-/** What a row holds besides JSON. */
+/** The single values that a row holds besides those of JSON. */
 export type RowScalar = bigint | LongDecimal | Uint8Array;
+
+/** A set of DynamoDB. Its members have one type, and it is never empty. */
+export type RowSet = ReadonlySet<string> | ReadonlySet<Numeric> | ReadonlySet<Uint8Array>;
+
+/** Reads the tag, because `instanceof` misses the sets of another realm. */
+export const isSet = (value: unknown): value is RowSet =>
+  Object(value)[Symbol.toStringTag] === 'Set';
 
 type Fields = Readonly<Record<string, RowValue | undefined>>;
 
@@ -59,11 +67,21 @@ function marshallValue(value: RowValue, depth: number): AttributeValue {
   if (typeof value === 'string') return { S: value };
   if (typeof value === 'boolean') return { BOOL: value };
   if (isNumeric(value)) return { N: formatStoredNumber(value) };
-  if (isBytes(value)) return { B: Buffer.from(value).toString('base64') };
+  if (isBytes(value)) return { B: toBase64(value) };
+  if (isSet(value)) return marshallSet([...value]);
   if (isList(value))
     return { L: Array.from(value, (item) => marshallValue(item ?? null, depth + 1)) };
   return { M: mapValues(value, (item) => marshallValue(item, depth + 1)) };
 }
+
+function marshallSet(members: readonly unknown[]): AttributeValue {
+  if (members.every(isNumeric)) return { NS: members.map(formatStoredNumber) };
+  return members.every(isBytes) ? { BS: members.map(toBase64) } : { SS: members.map(String) };
+}
+
+const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
+
+const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'));
 
 const isList = (value: RowValue): value is readonly RowValue[] => Array.isArray(value);
 
@@ -72,6 +90,13 @@ const maxDepth = 32;
 
 /** DynamoDB's types and limits, for `checkValue`. */
 export const rowFormat: ValueFormat = {
+  maxDepth,
+  judge: (value) => (isSet(value) ? judgeSet([...value]) : formatWithoutSets.judge(value)),
+  judgeName: (name) => formatWithoutSets.judgeName(name),
+};
+
+/** This is enough for JSON in a row, and keeps the code for sets out of a handler that has no table. */
+export const formatWithoutSets: Required<ValueFormat> = {
   maxDepth,
   judge(value) {
     if (typeof value === 'string') return isWellFormed(value) || `has ${halfCharacter}`;
@@ -87,6 +112,20 @@ export const rowFormat: ValueFormat = {
     return isWellFormed(name) ? undefined : `has a name with ${halfCharacter}`;
   },
 };
+
+function judgeSet(members: readonly unknown[]): true | string {
+  if (members.length === 0) return 'is an empty set, which DynamoDB refuses. Leave it out';
+  const isText = (member: unknown) => typeof member === 'string';
+  const isValid =
+    [isText, isNumeric, isBytes].some((hasType) => members.every(hasType)) &&
+    members.every((member) => rowFormat.judge(member) === true) &&
+    // JavaScript tells 1 from 1n, and one array of bytes from an equal one. DynamoDB doesn't.
+    new Set(Object.values(marshallSet(members)).flat()).size === members.length;
+  return (
+    isValid ||
+    'is a set, so it needs valid and distinct strings, numbers or bytes of one type. Use an array'
+  );
+}
 
 const halfCharacter = 'half of a character, as slice() can leave of an emoji. Call toWellFormed()';
 
@@ -112,13 +151,12 @@ function unmarshallValue(value: AttributeValue, parse: ParseNumber): RowValue {
   if ('S' in value) return value.S;
   if ('N' in value) return parse(value.N);
   if ('BOOL' in value) return value.BOOL;
-  if ('B' in value) return new Uint8Array(Buffer.from(value.B, 'base64'));
+  if ('B' in value) return fromBase64(value.B);
   if ('M' in value) return mapValues(value.M, (item) => unmarshallValue(item, parse));
   if ('L' in value) return value.L.map((item) => unmarshallValue(item, parse));
-  // Sets become lists. This library writes none, but the user's own rows may have them.
-  if ('SS' in value) return value.SS;
-  if ('NS' in value) return value.NS.map(parse);
-  if ('BS' in value) return value.BS;
+  if ('SS' in value) return new Set(value.SS);
+  if ('NS' in value) return new Set(value.NS.map(parse));
+  if ('BS' in value) return new Set(value.BS.map(fromBase64));
   return null;
 }
 
@@ -135,6 +173,7 @@ function countValueBytes(value: RowValue | undefined): number {
   if (isNumeric(value)) return countNumberBytes(`${value}`);
   if (value === null || typeof value === 'boolean') return 1;
   if (isBytes(value)) return value.byteLength;
+  if (isSet(value)) return [...value].reduce<number>((sum, item) => sum + countValueBytes(item), 0);
   if (isList(value)) return value.reduce<number>((sum, item) => sum + 1 + countValueBytes(item), 3);
   return 3 + Object.keys(value).length + countRowBytes(value);
 }

@@ -8,7 +8,7 @@ import {
 } from '../../core/ports/table.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
-import type { RowScalar } from '../../core/values/dynamodb-json.ts';
+import type { RowScalar, RowSet } from '../../core/values/dynamodb-json.ts';
 import { isSchema, type Schema } from '../../core/values/schema.ts';
 import type { Jsonable } from '../../core/values/values.ts';
 
@@ -64,9 +64,12 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * It need not be the name in DynamoDB.
    */
   readonly name: Name;
-  /** The schema of a row, with its keys. Its input is the type of what you write, and reads return its output. */
+  /**
+   * The schema of a row, with its keys. Its input is the type of what you write, and reads return its output. A set of
+   * DynamoDB is a `Set`, and a binary value is a `Uint8Array`.
+   */
   readonly item: Schema<Stored, Item> &
-    ([Stored] extends [Jsonable<Stored, RowScalar>]
+    ([Stored] extends [Jsonable<Stored, RowScalar | RowSet>]
       ? unknown
       : 'DynamoDB must be able to store it');
   /** The name of a string attribute, or `{ name, type }` with the type `'number'` or `'binary'`. */

@@ -14,6 +14,7 @@ import {
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { type ItemOf, isTable, type KeyOf, type Table } from './define-table.ts';
 import { parseItem } from './items.ts';
+import type { PartialReads } from './partial-reads.ts';
 import { type InUses, type Permissions, requireUse } from './uses.ts';
 
 /**
@@ -50,12 +51,28 @@ type SortKeyRange<Key> = {
 export function createTableReader(
   backend: Pick<Backend, 'store'>,
   permissions?: Permissions,
+  partialReads?: PartialReads,
 ): Tables {
   function checkCall(call: string, table: unknown, rest: readonly unknown[]): void {
     checkNoMoreArguments(call, rest);
     if (!isTable(table))
       throw settingFailure(`${call} needs the result of defineTable, got ${typeof table}`);
     requireUse(permissions, table);
+  }
+
+  function readItems(
+    table: Table,
+    read: () => AsyncIterable<Row> | Iterable<Row>,
+  ): Cursor<unknown> {
+    return createCursor(async function* () {
+      for await (const row of read()) if (isUserRow(table, row)) yield await parseRow(table, row);
+    });
+  }
+
+  async function parseRow(table: Table, row: Row): Promise<unknown> {
+    const item = await parseItem(table, row, 'a stored row');
+    partialReads?.note(table, row, item);
+    return item;
   }
 
   const reader = {
@@ -109,17 +126,9 @@ function isEmpty({ startAt, endAt }: RowQuery): boolean {
   return startAt !== undefined && endAt !== undefined && compareKeyValues(startAt, endAt) > 0;
 }
 
-function readItems(table: Table, read: () => AsyncIterable<Row> | Iterable<Row>): Cursor<unknown> {
-  return createCursor(async function* () {
-    for await (const row of read()) if (isUserRow(table, row)) yield await parseRow(table, row);
-  });
-}
-
 /** Rules out the cursor of a delta projection and the tombstone of a snapshot projection. */
 function isUserRow(table: Table, row: Row): boolean {
   const isTombstone = row['_removed'] === true && '_job' in row;
   if (isTombstone) return false;
   return !('_sequence' in row && isCursorKey(pickKey(table, row)));
 }
-
-const parseRow = (table: Table, row: Row) => parseItem(table, row, 'a stored row');

@@ -2,7 +2,12 @@ import { assertNever } from '../../core/assert-never.ts';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { Condition, Row, Write } from '../../core/ports/store.ts';
 import { compareKeyValues } from '../../core/ports/table.ts';
-import { checkNestingDepth, type RowValue } from '../../core/values/dynamodb-json.ts';
+import {
+  checkNestingDepth,
+  isSet,
+  type RowSet,
+  type RowValue,
+} from '../../core/values/dynamodb-json.ts';
 import {
   addDecimals,
   formatStoredNumber,
@@ -130,6 +135,8 @@ function copyValue(value: RowValue, depth: number): RowValue {
   if (isNumeric(value))
     return (depth === 1 ? parseNumber : parseJsonNumber)(formatStoredNumber(value));
   if (isBytes(value)) return new Uint8Array(value);
+  // The members of a set are parsed like nested values, but they add no level.
+  if (isSet(value)) return new Set([...value].map((member) => copyValue(member, 2))) as RowSet;
   const copyItem = (item: FieldValue) => copyValue(item ?? null, depth + 1);
   return Array.isArray(value) ? Array.from(value, copyItem) : mapValues(value as Row, copyItem);
 }

@@ -119,7 +119,7 @@ describe('a large integer in a DynamoDB record', () => {
       context,
     );
 
-    expect(bodies).toEqual([{ new: { top: id, item: { sku: id }, ids: [id] } }]);
+    expect(bodies).toEqual([{ new: { top: id, item: { sku: id }, ids: new Set([id]) } }]);
   });
 });
 

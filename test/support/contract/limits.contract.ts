@@ -170,6 +170,18 @@ export function limitsContract(
       expect(await read()).toMatchObject({ bytes: new Uint8Array([7]), list: [{ a: 1 }] });
     });
 
+    it('stores sets of strings, numbers and bytes', async () => {
+      const { store, put, read } = await setUp();
+      const sets = {
+        tags: new Set(['a', 'b']),
+        nested: { sizes: new Set([1, 2.5]), hashes: new Set([new Uint8Array([7])]) },
+      };
+
+      await store.commit([put(sets)]);
+
+      expect(await read()).toEqual(expect.objectContaining(sets));
+    });
+
     it('accepts an update of 200 fields', async () => {
       const { store, update } = await setUp();
       const set = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`field-${i}`, i]));

@@ -33,7 +33,7 @@ export async function prepareEnd(
 }
 
 /** Prepares the writes of `job.commit` or `job.complete`. See {@link prepareWrites}. */
-export function prepareJobWrites(
+export async function prepareJobWrites(
   attempt: AttemptState,
   definition: JobDefinition,
   call: string,
@@ -42,6 +42,7 @@ export function prepareJobWrites(
   const { backend, job, context } = attempt;
   const trace = context.trace ?? job.trace;
   const permissions = getPermissions(definition);
+  await attempt.partialReads.refuseLoss(backend, call, writes);
   return prepareWrites(
     { backend, call, maxWrites, permissions, scope: attempt, trace, job },
     writes,
