@@ -12,28 +12,33 @@ export type {
   Candidate,
   CompleteAnswer,
   DoneWithWritesAnswer,
+  HandlerPromise,
   RetryLaterAnswer,
 } from './batch/answers.ts';
 export type { Backoff } from './batch/backoff.ts';
-export { fifoHandler } from './batch/fifo-handler.ts';
+export { type FifoHandlerSettings, fifoHandler } from './batch/fifo-handler.ts';
 export type { RetrySettings } from './batch/retries/retry-policy.ts';
 export type { SqsHandler } from './batch/sqs-handler.ts';
 export type { Message } from './batch/sqs-messages.ts';
-export type { KafkaBatchResponse, StreamMessage } from './batch/streams/records.ts';
+export type { KafkaBatchResponse, KafkaOffset, StreamMessage } from './batch/streams/records.ts';
 export { type StreamSettings, streamHandler } from './batch/streams/stream-handler.ts';
 export type { Cursor } from './core/cursor.ts';
 export {
   Failure,
+  type FailureAction,
   isFailure,
   permanent,
   transient,
   unavailable,
 } from './core/failures/failure.ts';
 export { httpFailure } from './core/failures/http-failure.ts';
+export type { GroupId, JobId } from './core/ids.ts';
 export type { Handler } from './core/invocation/handler.ts';
 export type { HandlerContext } from './core/invocation/handler-context.ts';
 export type { Backend, Observer } from './core/ports/backend.ts';
-export type { TelemetryEvent } from './core/telemetry/telemetry-event.ts';
+export type { Clock, Random } from './core/ports/clock.ts';
+export type { KeyAttribute } from './core/ports/table.ts';
+export type { Gap, TelemetryEvent } from './core/telemetry/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
 export { LongDecimal } from './core/values/dynamodb-number.ts';
 export type { Json } from './core/values/json.ts';
@@ -58,8 +63,8 @@ export type { EventOf, JobEvent } from './jobs/define/job-event.ts';
 export type { ScheduleSettings } from './jobs/define/schedule-settings.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
 export type { WaitReason } from './jobs/row/job-row.ts';
-export type { ReceivedNotification, StepContext } from './jobs/steps/api.ts';
-export { defineTable, type Table } from './jobs/tables/define-table.ts';
+export type { ReceivedNotification, StepContext, StepView } from './jobs/steps/api.ts';
+export { defineTable, type ItemOf, type Table } from './jobs/tables/define-table.ts';
 export type { Tables } from './jobs/tables/reader.ts';
 export type { Condition, Write } from './jobs/tables/writes.ts';
 export { type Config, defineConfig } from './plan/config/config.ts';

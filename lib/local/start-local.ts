@@ -142,7 +142,7 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
 }
 
 /** A clock that stands still until you advance it. A job or handler can `sleep` on it, to act like slow work. */
-interface ManualClock extends Clock {
+export interface ManualClock extends Clock {
   /** Advances the time, and runs all work whose time comes on the way. */
   advance(duration: Duration): Promise<void>;
 }

@@ -61,7 +61,7 @@ export interface KafkaBatchResponse {
 }
 
 /** Identifies a Kafka record in a response. The other sources use a sequence number. */
-interface KafkaOffset {
+export interface KafkaOffset {
   /** The topic and partition as the event names them, such as `orders-0`. */
   readonly partition: string;
   readonly offset: number;

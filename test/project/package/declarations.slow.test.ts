@@ -7,6 +7,8 @@ import { expect, it, onTestFinished } from 'vitest';
 const userCode = `
 import { type Attempt, declareJob, defineJob, defineQueue, type JobClient, type QueueContext, type Schema, seconds, snapshotProjection } from 'lanekeeper';
 import * as lk from 'lanekeeper';
+import type { LocalEnvironment } from 'lanekeeper/local';
+import type { Postgres } from 'lanekeeper/postgres';
 
 declare const input: Schema<{ id: string }, { id: string }>;
 
@@ -27,6 +29,16 @@ export const kafka = lk.streamHandler({ source: 'kafka', schema: input, async ha
 export const later = ({ retryLater }: QueueContext) => retryLater({ after: seconds(5) });
 export const notified = defineJob({ name: 'n', input, notifications: { paid: input }, run: (job) => job.waitFor('paid', { timeout: seconds(5) }) });
 export const failure = lk.permanent('code', 'message');
+export const start = async (jobs: JobClient) => ({ jobId: (await jobs.wait(job, 'a', { timeout: seconds(5) })).id });
+export const view = async (jobs: JobClient) => ({ ...(await jobs.get(job, 'a')), step: await jobs.readStep(job, 'a', 'b') });
+export const fields = (message: lk.Message<string>, event: lk.JobEvent) => [{ ...message }, { ...event }, { ...failure }, table.partitionKey] as const;
+export const offsets = (response: lk.KafkaBatchResponse) => response.batchItemFailures.map((each) => each.itemIdentifier);
+export const readAll = <T extends lk.Table>(tables: lk.Tables) => tables.scan<T>(table as never);
+export const setUp = ({ clock, tables, jobs, faults, triggeredFaults }: LocalEnvironment) =>
+  ({ clock, tables, jobs, frozen: faults.freeze({ at: 'complete', when: 'before' }), triggered: triggeredFaults() });
+declare const postgres: Postgres<object>;
+export const once = postgres.handleOnce('once', async () => {});
+export const withPostgres = lk.defineConfig({ postgres, jobs: [job] });
 `;
 
 // `cdk init` sets `declaration: true`. The compiler must then be able to import every type that it infers for an export.

@@ -13,12 +13,12 @@ const page = readFileSync('CONTRIBUTING.md', 'utf8');
 const dependencies = { ...manifest.dependencies, ...manifest.devDependencies };
 
 describe('a dependency', () => {
-  it('has an exact version', () => {
+  it("has an exact version, except for Lambda's types, which users extend", () => {
     const ranges = Object.entries(dependencies).filter(
       ([, version]) => !/^(npm:.+@)?\d+\.\d+\.\d+$/.test(version),
     );
 
-    expect(ranges).toEqual([]);
+    expect(ranges.map(([name]) => name)).toEqual(['@types/aws-lambda']);
   });
 
   it('has a reason in CONTRIBUTING.md, for as long as users install it', () => {
