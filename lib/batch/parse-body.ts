@@ -8,8 +8,8 @@ import { formatForeignIssues, type Schema } from '../core/values/schema.ts';
 import type { Message } from './sqs-messages.ts';
 
 /**
- * How the text of a message becomes its body: with either `schema` or `parse`. An invalid body fails its message
- * permanently.
+ * How the text of a message becomes its body: with either `schema` or `parse`. An invalid body has the effect of
+ * `permanent(…)`: `defineQueue` gives up at once, but a `fifoHandler` or a `streamHandler` retries it.
  */
 export type BodyParser<Body> =
   | {
@@ -27,7 +27,7 @@ export type BodyParser<Body> =
   | {
       /**
        * Parses the text yourself. An outage, an error of the AWS SDK, a `Failure` and an error that `retry.classify` knows
-       * have the same effect as in `handle`. Any other error fails the message permanently.
+       * have the same effect as in `handle`. Any other error means that the body is invalid.
        */
       readonly parse: (text: string) => Body | Promise<Body>;
       readonly schema?: never;

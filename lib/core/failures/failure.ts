@@ -40,6 +40,8 @@ export class Failure extends Error {
  *   no failure is counted, but a job uses up one of its 100 interruptions. Its codes are `deadline`, `invocation-over`,
  *   `attempt-closed`, `superseded` and `cancelled`. In a worker there are also `shutdown` and `message-lost`, which use
  *   up nothing.
+ *
+ * A `fifoHandler` and a `streamHandler` store nothing and can't give up, so they retry after every action.
  */
 export type FailureAction = 'retry' | 'wait' | 'give-up' | 'retry-uncounted';
 
@@ -67,8 +69,12 @@ export interface FailureInit extends FailureDetails<object> {
 }
 
 /**
- * Creates the error to throw if no retry can help, as for a declined card. A job fails at once, and a message is not
- * retried. The failure is *expected*: the job fires no alarm, and a bulk retry leaves it out.
+ * Creates the error to throw if no retry can help, as for a declined card.
+ *
+ * - A job fails at once. The failure is *expected*: it fires no alarm, and a bulk retry leaves the job out.
+ * - `defineQueue` and `defineConsumer` dead-letter the message at once, or block its group, as `poison` says.
+ * - A `fifoHandler` or a `streamHandler` retries it like any other error, while its group waits. To drop the message
+ *   there, log the reason and return.
  *
  * @param code - a stable name in kebab-case, such as `negative-total`
  * @param message - says what went wrong, shows the value, and says what to do
@@ -93,6 +99,8 @@ export function fatal<Facts extends object>(
 /**
  * Creates the error to throw if a retry may help. The failure is counted, and the next attempt starts after
  * `retryAfter`, or else after the backoff. Errors that lanekeeper can't classify are treated the same way.
+ *
+ * A `fifoHandler` needs a `backoff` for `retryAfter`, and takes the longer of the two. A `streamHandler` ignores it.
  */
 export function transient<Facts extends object>(
   code: string,
@@ -108,7 +116,7 @@ export function transient<Facts extends object>(
  * is over, 24 hours by default. From then on, the error counts like a {@link transient} one.
  *
  * A `fifoHandler` or a `streamHandler` retries too, but only for as long as the queue's redrive policy or the stream's
- * event source mapping keeps retrying.
+ * event source mapping keeps retrying. They treat `retryAfter` as for a {@link transient} error.
  */
 export function unavailable<Facts extends object>(
   code: string,
