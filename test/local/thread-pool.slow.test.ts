@@ -1,19 +1,29 @@
 import { pbkdf2 } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { startLocal } from '../../lib/local/index.ts';
 import { stepsJob } from '../jobs/steps/helpers.ts';
 
-it('keeps the local clock still while a job computes in the thread pool', async () => {
-  const job = stepsJob(async () => {
-    const start = local.clock.now();
-    await promisify(pbkdf2)('secret', 'salt', 2_000_000, 32, 'sha512');
-    return local.clock.now() - start;
-  });
-  await using local = await startLocal({ jobs: [job] });
-  await local.jobs.submit(job, { key: 'a', input: null });
+/** Stops the main thread without using the CPU, as a loaded machine does. */
+const stall = (duration: number) =>
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, duration);
 
-  await local.runUntilIdle();
+it.each([0, 300])(
+  'keeps the local clock still while a job computes in the thread pool, after a stall of %i ms',
+  async (stallTime) => {
+    const job = stepsJob(async () => {
+      const start = local.clock.now();
+      await setTimeout(20);
+      stall(stallTime);
+      await promisify(pbkdf2)('secret', 'salt', 1_000_000, 32, 'sha512');
+      return local.clock.now() - start;
+    });
+    await using local = await startLocal({ jobs: [job] });
+    await local.jobs.submit(job, { key: 'a', input: null });
 
-  expect(await local.jobs.get(job, 'a')).toMatchObject({ output: 0, generation: 1 });
-});
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(job, 'a')).toMatchObject({ output: 0, generation: 1 });
+  },
+);

@@ -52,6 +52,8 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'node:util': ['local'],
   'node:async_hooks': ['core/telemetry', 'jobs', 'local'],
   'node:worker_threads': ['local'],
+  'node:timers': ['local/time'],
+  'node:perf_hooks': ['local/time'],
   'node:v8': ['jobs'],
   'node:': ['aws/dev-client', 'plan', 'infra', 'tools/cli', 'tools/console', 'tools/dev'],
   'aws-lambda': [

@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks';
+import timers from 'node:timers';
 import { isMainThread } from 'node:worker_threads';
 import {
   addDuration,
@@ -25,6 +27,12 @@ export interface DatabaseWatch {
 
 /** How much real time a handler gets for its next step, depending on whether a file, socket or timer is open. */
 const maxWait = { withOpenResource: seconds(30), otherwise: milliseconds(150) } as const;
+
+/**
+ * The time between two checks counts as at most this much. On a loaded machine the whole process can stand still for
+ * longer than {@link maxWait}, and a handler that got no CPU must not pass for one that hangs.
+ */
+const maxTimePerCheck = milliseconds(2);
 
 /** If Node's thread pool has computed for this long, a handler is probably waiting for it, and gets more time. */
 const noticeablePoolTime = milliseconds(5);
@@ -105,21 +113,15 @@ export class TimeDriver {
   /** Returns false if no busy handler makes a step within {@link maxWait}. */
   async #waitForProgress(): Promise<boolean> {
     const countBefore = this.#activity.count;
-    const start = hostTimers.now();
-    let poolTime = measureThreadPool();
-    let quietSince = start;
+    const measureQuietTime = watchThreadPool();
     const { timedOutWaits = 0 } = this.#activity;
     const isHanging = timedOutWaits >= maxTimedOutWaits;
     if (isHanging && countFilesAndSockets() <= this.#unrelatedResources) return false;
     for (;;) {
       await hostTimers.sleepBriefly();
       if (this.#activity.count !== countBefore || !this.#isBusy()) return true;
-      if (measureThreadPool() - poolTime > noticeablePoolTime) {
-        poolTime = measureThreadPool();
-        quietSince = Math.min(hostTimers.now(), start + maxWait.withOpenResource);
-      }
       const resources = listActiveResources().length - this.#timersOfJest;
-      if (hostTimers.now() - quietSince <= this.#chooseMaxWait(resources)) continue;
+      if (measureQuietTime() <= this.#chooseMaxWait(resources)) continue;
       // Waiting for these resources did not help, so they are ignored from now on.
       this.#unrelatedResources = Math.max(this.#unrelatedResources, resources);
       this.#activity.timedOutWaits = timedOutWaits + 1;
@@ -133,8 +135,29 @@ export class TimeDriver {
   }
 }
 
+/** Returns a function to call at each check. It says for how many milliseconds the thread pool has not computed. */
+function watchThreadPool(): () => number {
+  const start = hostTimers.now();
+  let checkedAt = start;
+  let lowestPoolTime = measureThreadPool();
+  let quietTime = 0;
+  return () => {
+    const now = hostTimers.now();
+    const poolTime = measureThreadPool();
+    quietTime += Math.min(now - checkedAt, maxTimePerCheck);
+    checkedAt = now;
+    lowestPoolTime = Math.min(lowestPoolTime, poolTime);
+    if (poolTime - lowestPoolTime > noticeablePoolTime && now - start < maxWait.withOpenResource) {
+      lowestPoolTime = poolTime;
+      quietTime = 0;
+    }
+    return quietTime;
+  };
+}
+
 /**
  * Returns about how many milliseconds other threads have computed. Node.js lists no resource for `gzip` or `pbkdf2`.
+ * The result drops whenever the main thread has to wait for a CPU, so only a rise means something.
  *
  * In a worker thread it is always 0, because other tests may run in the same process.
  */
@@ -170,9 +193,12 @@ export function hasPendingIo(): boolean {
   return process.getActiveResourcesInfo().some((kind) => kind.includes('Req'));
 }
 
-const { performance, setImmediate, setTimeout } = globalThis;
+const { setImmediate, setTimeout } = timers;
 
-/** The real timers. They are captured when this module loads, so that a test's fake timers can't block the driver. */
+/**
+ * The real timers, so that a test's fake ones can't block the driver. A test runner may have replaced the globals before
+ * this module loads, and some replace those of `node:timers` afterwards.
+ */
 export const hostTimers = {
   now: performance.now.bind(performance) as () => number,
   yieldToEventLoop: (): Promise<void> => new Promise((resolve) => setImmediate(resolve)),
