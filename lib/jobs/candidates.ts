@@ -70,12 +70,11 @@ export async function* encodeChunks(
   data: Bytes | AsyncIterable<Bytes>,
   beforeSend?: () => Promise<void>,
 ): AsyncGenerator<Uint8Array> {
-  const encoder = new TextEncoder();
   for await (const chunk of joinCharacters(toIterable(data))) {
     await beforeSend?.();
     // The types of Node.js streams allow any chunk, so it is checked here.
     if (typeof chunk !== 'string' && !isBytes(chunk)) throw notBytesFailure(chunk);
-    const bytes = typeof chunk === 'string' ? encoder.encode(chunk) : chunk;
+    const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
     if (bytes.byteLength > 0) yield bytes;
   }
   await beforeSend?.();

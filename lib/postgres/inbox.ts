@@ -1,6 +1,7 @@
 import { Failure, fatal, settingFailure } from '../core/failures/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
 import type { HandlerContext } from '../core/invocation/handler-context.ts';
+import { throwIfAborted } from '../core/invocation/on-abort.ts';
 import { durations } from '../core/resources/resources.ts';
 import { minutes } from '../core/time.ts';
 import { type Database, throwAsOutage } from './database.ts';
@@ -76,14 +77,14 @@ export class Inbox<Tx> {
       if (entered.kind === 'duplicate') return entered.result ?? undefined;
 
       // `enter` may have waited for a lock until the time was up.
-      context.signal.throwIfAborted();
+      throwIfAborted(context.signal);
       const result = await this.#transactions.runCode(tx, () => code(tx));
       // If the code has caught an SQL error, PostgreSQL answers COMMIT with a rollback, which most clients report as
       // success. One more statement brings that error to light.
       const { transaction } = entered;
       if (!(await database.callIn(tx, 'leave', { ...key, transaction, result })))
         throw endedTransactionFailure();
-      context.signal.throwIfAborted();
+      throwIfAborted(context.signal);
       return result;
     });
     await this.#cleanUp();

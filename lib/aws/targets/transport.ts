@@ -3,6 +3,7 @@ import type {
   MessageAttributeValue,
   SendMessageRequest,
 } from '@aws-sdk/client-sqs';
+import { isError } from '../../core/failures/failure-text.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import {
   type MessageAttributes,
@@ -120,7 +121,7 @@ function isContentError(error: unknown): boolean {
 }
 
 function formatSendError(error: unknown): string {
-  return error instanceof Error ? `${error.name}: ${error.message}` : 'no response';
+  return isError(error) ? `${error.name}: ${error.message}` : 'no response';
 }
 
 /** Converts attributes to the format that SQS and SNS share. */

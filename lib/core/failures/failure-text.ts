@@ -41,9 +41,9 @@ export function restoreFailure({ code, message, facts, expected }: FailureText):
 
 function truncate(text: string, maxBytes: number): string {
   if (countBytes(text) <= maxBytes) return text;
-  const start = new TextEncoder().encode(text).slice(0, maxBytes - 8);
+  const start = Buffer.from(text).subarray(0, maxBytes - 8);
   // A character that was cut in half is decoded as U+FFFD.
-  return `${new TextDecoder().decode(start).replace(/\uFFFD+$/, '')} …`;
+  return `${start.toString().replace(/\uFFFD+$/, '')} …`;
 }
 
 function readFacts({ facts }: Failure): FailureFacts {

@@ -9,9 +9,10 @@ export function showsOutage(error: ErrorFields): boolean {
   );
 }
 
-/** The `DOMException` is the reason of `AbortSignal.timeout`. */
+/** The `DOMException` is the reason of `AbortSignal.timeout`. We read its tag, because test runners remove or replace the class. */
 export function isNetworkError(error: ErrorFields): boolean {
-  if (error instanceof DOMException) return error.name === 'TimeoutError';
+  if (Reflect.get(error, Symbol.toStringTag) === 'DOMException')
+    return error['name'] === 'TimeoutError';
   return networkCodes.test(String(error['code']));
 }
 

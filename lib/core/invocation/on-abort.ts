@@ -4,3 +4,8 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
   else signal?.addEventListener('abort', listener);
   return () => signal?.removeEventListener('abort', listener);
 }
+
+/** Does what the signal's own method does. The signals of Jest's jsdom lack that. */
+export function throwIfAborted(signal: AbortSignal): void {
+  if (signal.aborted) throw signal.reason;
+}

@@ -119,9 +119,7 @@ export async function* openExisting(bucket: Bucket, key: string): AsyncIterable<
 
 /** Reads an object that should exist as UTF-8. @throws Failure `object-missing`, as {@link openExisting} does */
 export async function readText(bucket: Bucket, key: string): Promise<string> {
-  const decoder = new TextDecoder();
-  let text = '';
-  for await (const chunk of openExisting(bucket, key))
-    text += decoder.decode(chunk, { stream: true });
-  return text + decoder.decode();
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of openExisting(bucket, key)) chunks.push(chunk);
+  return Buffer.concat(chunks).toString();
 }

@@ -82,7 +82,7 @@ export function compareKeyValues(a: unknown, b: unknown): number {
  */
 export function buildCursorKey({ partitionKey, sortKey }: KeySchema, id: string): PrimaryKey {
   const encode = ({ type }: KeyAttribute, text: string) =>
-    type === 'binary' ? new TextEncoder().encode(text) : text;
+    type === 'binary' ? new Uint8Array(Buffer.from(text)) : text;
   return {
     [partitionKey.name]: encode(partitionKey, `cursor#${id}`),
     ...(sortKey && { [sortKey.name]: sortKey.type === 'number' ? 0 : encode(sortKey, 'cursor') }),
@@ -92,7 +92,7 @@ export function buildCursorKey({ partitionKey, sortKey }: KeySchema, id: string)
 /** Recognizes the keys of {@link buildCursorKey}. */
 export function isCursorKey(key: PrimaryKey): boolean {
   const texts = Object.values(key).map((value) =>
-    isBytes(value) ? new TextDecoder().decode(value) : String(value),
+    isBytes(value) ? Buffer.from(value).toString() : String(value),
   );
   const ids = texts.filter((text) => !['cursor', '0'].includes(text));
   return ids.length === 1 && String(ids[0]).startsWith('cursor#');

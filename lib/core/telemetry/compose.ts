@@ -1,4 +1,5 @@
 import type { Instrument, Observer } from '../ports/backend.ts';
+import { isPromise } from '../values/json.ts';
 
 /**
  * Combines several observers into one. Each receives every event, even if another one throws.
@@ -18,7 +19,7 @@ export function combineObservers(...observers: readonly Observer[]): Observer {
       try {
         const result: unknown = observe(event);
         // An unhandled rejection would end the process.
-        if (result instanceof Promise) result.catch(() => {});
+        if (isPromise(result)) result.catch(() => {});
       } catch (error) {
         errors.push(error);
       }

@@ -1,5 +1,6 @@
 import type { TraceContext } from '../cloud-event.ts';
 import type { Observer, TracedWork } from '../ports/backend.ts';
+import { isPromise } from '../values/json.ts';
 import type { TelemetryEvent } from './telemetry-event.ts';
 
 /**
@@ -30,7 +31,7 @@ export function ignoreObserverErrors(observe: Observer): Observer {
 function callSafely(callObserver: () => unknown): void {
   try {
     const result = callObserver();
-    if (result instanceof Promise) result.catch(() => {});
+    if (isPromise(result)) result.catch(() => {});
   } catch {
     // The error can't be reported, because reporting is what failed.
   }

@@ -2,6 +2,7 @@ import { splitIntoChunks } from '../../core/cursor.ts';
 import { fatal, transient } from '../../core/failures/failure.ts';
 import { sha256 } from '../../core/ids.ts';
 import { hasTimeLeft } from '../../core/invocation/handler-context.ts';
+import { throwIfAborted } from '../../core/invocation/on-abort.ts';
 import { commitWithRetry, outageError } from '../../core/ports/commit.ts';
 import type { CommitResult, Condition, Write } from '../../core/ports/store.ts';
 import { type AttemptState, noTimeFailure } from '../attempt/attempt.ts';
@@ -50,7 +51,7 @@ export async function startChildren(attempt: AttemptState, call: ChildrenCall): 
   const record = findOrCreateRecord(attempt, call, requests);
   for (const [number, batch] of splitIntoChunks(requests, batchSize).entries()) {
     if (number < countBatches(attempt.job, step)) continue;
-    attempt.context.signal.throwIfAborted();
+    throwIfAborted(attempt.context.signal);
     if (!hasTimeLeft(attempt.context)) throw noTimeFailure(`more jobs of step "${call.name}"`);
     await startBatch(attempt, { step, record, number, requests: batch });
   }

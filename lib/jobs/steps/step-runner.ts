@@ -2,6 +2,7 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { createFailureText, type FailureText } from '../../core/failures/failure-text.ts';
 import { type Call, createCall } from '../../core/invocation/call.ts';
 import { hasTimeLeft } from '../../core/invocation/handler-context.ts';
+import { throwIfAborted } from '../../core/invocation/on-abort.ts';
 import { Pace } from '../../core/invocation/pace.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { elapsed, zero } from '../../core/time.ts';
@@ -230,7 +231,7 @@ export class StepRunner {
     await this.#attempt.lease?.waitUntilHeld();
     if (this.#hasChanged || this.#returnNextResult(this.#names.findFirstMissingRank())) return;
 
-    if (this.#hasOpenCalls()) context.signal.throwIfAborted();
+    if (this.#hasOpenCalls()) throwIfAborted(context.signal);
     if (!this.#names.hasCalledAllSaved) return this.#awaitSavedCalls();
     if (this.#hasOpenCalls()) await this.#advanceOpenCalls();
   }
@@ -348,7 +349,8 @@ export class StepRunner {
     const timeLeft = () => elapsed(clock.now(), sleep.record.until);
     // The next attempt must not start the sleep anew, or one that is longer than an attempt would never end.
     if (timeLeft() >= context.remaining()) await this.#store.saveStarts([sleep]);
-    await clock.sleep(timeLeft(), AbortSignal.any([change.signal, context.signal]));
+    // If the attempt's signal fires later, that is a change too.
+    if (!context.signal.aborted) await clock.sleep(timeLeft(), change.signal);
   }
 
   #waitForChange(): Promise<void> {

@@ -2,6 +2,7 @@ import { queueNameFromArn } from '../../batch/sqs-messages.ts';
 import { fatal } from '../../core/failures/failure.ts';
 import { markAsOwn } from '../../core/failures/own-errors.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import { onAbort } from '../../core/invocation/on-abort.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Bucket, CreateResult } from '../../core/ports/bucket.ts';
 import type { Clock, Random } from '../../core/ports/clock.ts';
@@ -300,10 +301,12 @@ async function sleepAndPass(sandbox: SandboxContext, duration: Duration): Promis
 }
 
 async function sleep({ gate, clock }: SandboxContext, duration: Duration, signal?: AbortSignal) {
-  const kill = new AbortController();
-  const unsubscribe = gate.onKill(() => kill.abort('killed'));
+  const wake = new AbortController();
+  const unsubscribe = gate.onKill(() => wake.abort('killed'));
+  const ignoreSignal = onAbort(signal, () => wake.abort('aborted'));
   gate.sleepingCalls += 1;
-  await clock.sleep(duration, signal ? AbortSignal.any([signal, kill.signal]) : kill.signal);
+  await clock.sleep(duration, wake.signal);
+  ignoreSignal();
   gate.sleepingCalls -= 1;
   unsubscribe();
 }
