@@ -4,9 +4,6 @@ import { fatal } from '../core/failures/failure.ts';
 export const emulators = ['localstack', 'ministack'] as const;
 export type Emulator = (typeof emulators)[number];
 
-/** Both emulators use this account, unless the access key is itself the id of one. */
-export const emulatorAccount = '000000000000';
-
 /**
  * Returns the emulator for which the app is synthesized, or undefined for AWS.
  * @throws Failure `setting-invalid` for an unknown name, and `settings-conflict` if the stack would go to AWS

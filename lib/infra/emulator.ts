@@ -12,14 +12,9 @@ import {
   type aws_sns as sns,
 } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import {
-  type Emulator,
-  emulatorAccount,
-  emulators,
-  hasCustomEndpoint,
-  readEmulator,
-} from '../aws/emulators.ts';
+import { type Emulator, emulators, hasCustomEndpoint, readEmulator } from '../aws/emulators.ts';
 import { fatal } from '../core/failures/failure.ts';
+import { emulatorAccount } from '../core/resources/resources.ts';
 import { isInstalled, listMissingClients } from '../plan/own-files.ts';
 import type { MonitoringProps } from './props.ts';
 

@@ -7,7 +7,7 @@ import { getRemainingTime } from '../core/invocation/handler-context.ts';
 import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import { findWorkerLink } from '../core/invocation/worker-link.ts';
 import type { Backend } from '../core/ports/backend.ts';
-import { targets } from '../core/resources/resources.ts';
+import { emulatorAccount, targets } from '../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import {
   addDuration,
@@ -117,7 +117,7 @@ function planRelayRun(start: Instant, ...[event, lambdaContext]: Parameters<SqsH
 /** `dev`, tests and emulators have the account 000000000000. They must not claim a database, which outlives them. */
 function findOwnQueue(event: Parameters<SqsHandler>[0]): string | undefined {
   const arn = event.Records[0]?.eventSourceARN;
-  return arn?.split(':')[4] === '000000000000' ? undefined : arn;
+  return arn?.split(':')[4] === emulatorAccount ? undefined : arn;
 }
 
 /** Returns `busy` if the outbox may still have rows that can be sent. */

@@ -3,8 +3,8 @@
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
 import type { Visibility, VisibilityChange } from '../../core/ports/visibility.ts';
+import { emulatorAccount } from '../../core/resources/resources.ts';
 import { type Duration, seconds, toSeconds } from '../../core/time.ts';
-import { emulatorAccount } from '../emulators.ts';
 
 export interface Sqs {
   readonly sdk: typeof SqsSdk;

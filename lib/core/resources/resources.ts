@@ -130,6 +130,9 @@ export const storedNames = { entry: '*', prefix: 'settings/' } as const;
 /** Stands in `LANEKEEPER_MAPPINGS` instead of an id if containers read the queue, so that it needs no mapping. */
 export const containerMapping = 'container';
 
+/** Both emulators use this account, unless the access key is itself the id of one. */
+export const emulatorAccount = '000000000000';
+
 export const durations = {
   /**
    * How far two clocks may differ. It counts twice: a job's lease includes it for the owner's clock, and whoever

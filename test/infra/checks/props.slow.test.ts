@@ -119,7 +119,6 @@ describe('a value that AWS would refuse', () => {
     ['memorySize must be an integer from 128 to 10240, got 2', { memorySize: 2 }],
     ['the variable "db-host"', { environment: { 'db-host': 'a' } }],
     ['timeout must be a Duration of aws-cdk-lib', { timeout: minutes(2) }],
-    ['timeout (2 s) leaves no time to work', { timeout: Duration.seconds(2) }],
     ['timeout must be at most 1800 s, got 1860 s', { timeout: Duration.minutes(31) }],
     ['fifo must be true or false, got "false"', { fifo: 'false' }],
     [

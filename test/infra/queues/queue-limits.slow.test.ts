@@ -35,7 +35,7 @@ describe('the limits of a queue and its function', () => {
   it.each<[string, Partial<QueueLimitSettings>, RegExp]>([
     [
       'a margin as long as the timeout',
-      { timeout: Duration.seconds(2) },
+      { timeout: Duration.seconds(2), margin: Duration.seconds(2) },
       /margin \(2 s\) leaves no time to work within 2 s/,
     ],
     [

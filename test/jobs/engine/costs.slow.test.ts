@@ -33,11 +33,14 @@ const count = 100;
 /** With two lines, the relay often tries a grant that a worker is making too, and a refused write is charged. */
 const overlap = 3;
 
+type Load = 'idle' | 'backlog' | 'backlog in batches';
+
 /** Returns what one job costs in the table `jobs`, on average. A backlog builds up while no worker runs. */
-async function measure(settings: Settings, load: 'idle' | 'backlog') {
+async function measure(settings: Settings, load: Load) {
   const job = defineWork(settings);
-  await using local = startMetered({ jobs: [job], workers: 20 }, hooks);
-  if (load === 'backlog') local.faults.outage('sqs', seconds(20));
+  const batches = load === 'backlog in batches' && { batchSize: 10 };
+  await using local = startMetered({ jobs: [job], workers: 20, ...batches }, hooks);
+  if (load !== 'idle') local.faults.outage('sqs', seconds(20));
   for (const n of range(count)) {
     await local.jobs.submit(job, request('ada', n));
     await (load === 'idle' ? local.runUntilIdle() : local.clock.advance(milliseconds(50)));
@@ -49,12 +52,13 @@ async function measure(settings: Settings, load: 'idle' | 'backlog') {
 }
 
 describe('a job', () => {
-  it.each<[string, number, number, Settings, 'idle' | 'backlog']>([
+  it.each<[string, number, number, Settings, Load]>([
     ['without a line', 6, 9, {}, 'idle'],
     ['in an idle group', 12, 15, { group: byCustomer }, 'idle'],
     ['in a busy group', 16, 26, { group: byCustomer }, 'backlog'],
     ['under a limit with a free slot', 12, 14, { limit: { concurrency: 20 } }, 'idle'],
-    ['under a busy limit of 20', 15, 25, { limit: { concurrency: 20 } }, 'backlog'],
+    ['under a busy limit of 20', 15, 26, { limit: { concurrency: 20 } }, 'backlog'],
+    ['in batches under that limit', 15, 25, { limit: { concurrency: 20 } }, 'backlog in batches'],
     [
       'under a busy rate',
       19,

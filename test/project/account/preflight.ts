@@ -1,8 +1,8 @@
 import { GetAccountSettingsCommand } from '@aws-sdk/client-lambda';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { emulatorAccount } from '../../../lib/aws/emulators.ts';
 import { getErrorName } from '../../../lib/aws/errors.ts';
+import { emulatorAccount } from '../../../lib/core/resources/resources.ts';
 import { explainAccessError } from '../../../lib/tools/doctor/access-errors.ts';
 import { listLeftovers } from './clean-up.ts';
 import { type Clients, explainDenial, formatError, isDenial, isOnEmulator } from './clients.ts';
