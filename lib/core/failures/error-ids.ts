@@ -2,16 +2,28 @@ import { sha256 } from '../ids.ts';
 import { type Described, nameError } from './error-names.ts';
 
 /**
- * Returns the id by which failures are counted together: their code, or a name and a hash, as in `TypeError.56f223`.
+ * Returns the id by which failures are counted, retried and cancelled together: a name and a hash, as in `TypeError.56f223`.
  *
- * The hash leaves out the words that have a digit or an `@`. So 300 messages like "order ord_17x has no total" are one error.
+ * The hash keeps apart the outages of two hosts, and expected failures from unexpected ones. For an error without a
+ * code, it also covers the message.
  */
 export function identifyError(failure: Described): string {
   const name = nameError(failure);
-  if (name === failure.code) return name;
-  const [firstLine = ''] = failure.message.split('\n');
-  const words = firstLine.split(/\s+/).filter((word) => !/[\d@]/.test(word));
-  return `${name}.${sha256(words.join(' ')).slice(0, 6)}`;
+  const words = name === failure.code ? [] : listFixedWords(failure.message);
+  const traits = [...words, findHost(failure), failure.expected && '(expected)'].filter(Boolean);
+  return `${name}.${sha256(traits.join(' ')).slice(0, 6)}`;
+}
+
+/** Leaves out the words that have a digit or an `@`. So 300 messages like "order ord_17x has no total" are one error. */
+function listFixedWords(message: string): readonly string[] {
+  const [firstLine = ''] = message.split('\n');
+  return firstLine.split(/\s+/).filter((word) => !/[\d@]/.test(word));
+}
+
+/** An error of the network has the host as a fact, and the message of `httpFailure` begins with it. */
+export function findHost({ facts, message }: Described): string | undefined {
+  const host = facts?.['host'];
+  return typeof host === 'string' ? host : /^https?:\/\/(\S+) answered/.exec(message)?.[1];
 }
 
 /** Returns the id of an error without its hash. */

@@ -2,7 +2,7 @@
 
 import type { FailureText } from './failure-text.ts';
 
-export type Described = Pick<FailureText, 'code' | 'message'> & Partial<Pick<FailureText, 'facts'>>;
+export type Described = Pick<FailureText, 'code' | 'message'> & Partial<FailureText>;
 
 /** The codes that we give to errors without one. The message then begins with the error's name. */
 const standInCodes: readonly string[] = [

@@ -14,14 +14,14 @@ import {
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { formatLine } from '../lines/settings.ts';
 import { type DuePartition, listDueKeys } from '../row/due.ts';
-import { listErrorKeys } from '../row/errors.ts';
+import { listFailedKeys } from '../row/errors.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { formatListKey } from '../row/job-writes.ts';
 import { parseJobRowOrReport } from '../row/malformed-rows.ts';
 
 /** Selects the jobs of `jobs.list`. */
 export interface JobFilter {
-  /** An erased job counts under the status with which it finished. @default all */
+  /** An erased job keeps its status, but `failed` finds it only together with `group`. @default all */
   readonly status?:
     | 'queued'
     | 'running'
@@ -113,7 +113,7 @@ async function* queryIndex(
 
   const [{ index, key }, keys] =
     status === 'failed'
-      ? [errorsIndex, listErrorKeys(name, 'failed')]
+      ? [errorsIndex, listFailedKeys(name)]
       : [listIndex, shards.map((shard) => formatListKey(name, shard))];
   yield* mergeNewestFirst(
     keys.map((pk) => query(index, pk)),

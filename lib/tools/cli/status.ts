@@ -89,17 +89,14 @@ function renameFields({ failures, groups, schedules }: Status) {
 }
 
 function formatTotals({ jobs, queues }: Overview, now: Instant) {
-  const jobRows = jobs.map(
-    ({ name, active, retrying, waiting, waitingSince, failed, expected }) => ({
-      job: name,
-      active: formatTotal(active),
-      retrying: formatTotal(retrying),
-      waiting: formatTotal(waiting),
-      'longest wait': waitingSince && formatAge(elapsed(waitingSince, now)),
-      'failed in 24 h':
-        formatTotal(failed) + (expected > 0 ? ` (${formatNumber(expected)} expected)` : ''),
-    }),
-  );
+  const jobRows = jobs.map(({ name, active, retrying, waiting, waitingSince, failed }) => ({
+    job: name,
+    active: formatTotal(active),
+    retrying: formatTotal(retrying),
+    waiting: formatTotal(waiting),
+    'longest wait': waitingSince && formatAge(elapsed(waitingSince, now)),
+    failed: formatTotal(failed),
+  }));
   const queueRows = queues.map(({ name, messages, failing, deadLetters }) => ({
     queue: name,
     messages: formatTotal(messages),
@@ -116,15 +113,16 @@ function formatTotal(section: Section<number | null>): string {
 }
 
 function formatDetails({ failures, groups, schedules }: Status, now: Instant) {
-  const { failed, retrying, messages } = failures;
-  const errorRows = Object.entries({ failed, retrying }).flatMap(([status, errors]) =>
-    listItems(errors).map(({ errorId, count, isExpected, first, last, message }) => ({
-      error: errorId,
-      jobs: `${formatNumber(count)} ${status}${isExpected ? ', expected' : ''}`,
-      first: formatDistance(first, now),
-      last: status === 'failed' ? formatDistance(last, now) : undefined,
-      message,
-    })),
+  const { failed, expected, retrying, messages } = failures;
+  const errorRows = Object.entries({ failed, retrying, 'failed, expected': expected }).flatMap(
+    ([status, errors]) =>
+      listItems(errors).map(({ errorId, count, first, last, message }) => ({
+        error: errorId,
+        jobs: `${formatNumber(count)} ${status}`,
+        first: formatDistance(first, now),
+        last: status === 'retrying' ? undefined : formatDistance(last, now),
+        message,
+      })),
   );
   const messageRows = listItems(messages).map((each) => ({
     group: each.group,
@@ -152,6 +150,7 @@ function formatDetails({ failures, groups, schedules }: Status, now: Instant) {
     ...[errorRows, messageRows, groupRows, scheduleRows].map(formatTable),
     formatGaps({
       'failed jobs': failed,
+      'expected failures': expected,
       'retrying jobs': retrying,
       'failing messages': messages,
       groups,

@@ -1,3 +1,4 @@
+import { elapsed, hours } from '../../core/time.ts';
 import { formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { narrowCatalog } from './catalog.ts';
@@ -30,6 +31,9 @@ export function checkFiringAlarms(
   name: string | undefined,
 ): readonly Alert[] {
   if (firing.kind === 'failed') return [reportUnreadable('the alarms', firing.reason)];
+  // Friday's failed jobs are not the reason for an alarm that fires on Monday.
+  const now = source.backend.clock.now();
+  const recent = alerts.filter(({ happenedAt = now }) => elapsed(happenedAt, now) < hours(1));
   return firing.value.flatMap((alarm) => {
     // An alarm's name ends in what it watches and its kind, as in `shop/Lanekeeper/invoice/Failing`.
     const [kind = '', subject = ''] = alarm.name.split('/').reverse();
@@ -39,7 +43,7 @@ export function checkFiringAlarms(
       other === undefined || names.length === 0 || names.includes(other);
     const isTimer = kind === 'Stopped' && /^timer$/i.test(subject);
     const causes = isTimer ? ['timer'] : (explanations[kind] ?? []);
-    if (!isAbout(name) || alerts.some((each) => causes.includes(each.kind) && isAbout(each.name)))
+    if (!isAbout(name) || recent.some((each) => causes.includes(each.kind) && isAbout(each.name)))
       return [];
     return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(alarm, kind, subject);
   });

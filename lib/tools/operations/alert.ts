@@ -1,3 +1,4 @@
+import type { Instant } from '../../core/time.ts';
 import type { Offer } from './jobs/actions/requests.ts';
 import type { FailingMessageView } from './queues/views.ts';
 import { type LinkTarget, say, type Text } from './text.ts';
@@ -23,6 +24,8 @@ export interface Alert {
   readonly kind: (typeof alertKinds)[number];
   /** The job or queue. @default it is about the whole project */
   readonly name?: string | undefined;
+  /** When it last happened. @default it is still going on */
+  readonly happenedAt?: Instant | undefined;
   readonly title: Text;
   readonly detail: Text;
   readonly link?: { readonly label: string; readonly to: LinkTarget } | undefined;

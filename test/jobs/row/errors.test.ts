@@ -15,7 +15,9 @@ describe('the id of an error', () => {
     expect(parseErrorName(id)).toBe('TypeError');
     expect(identify(new TypeError('order ord_9 of bob@example.com has no total'))).toBe(id);
     expect(identify(new TypeError('order ord_9 of bob@example.com has no items'))).not.toBe(id);
-    expect(identify(permanent('card-declined', 'the card was declined'))).toBe('card-declined');
+    expect(identify(permanent('card-declined', 'the card was declined'))).toBe(
+      identify(permanent('card-declined', 'the card has expired')),
+    );
   });
 
   it('names what went wrong with a connection, and the failure has the host', () => {
@@ -58,13 +60,13 @@ describe('the index of errors', () => {
     const retrying = {
       errorKey: expect.stringMatching(/^sync#retrying#/),
       errorAt,
-      error: { id: 'crm-down' },
+      error: { id: expect.stringMatching(/^crm-down\./) },
     };
     expect(await continueWith('down')).toMatchObject([retrying, retrying]);
     expect(await continueWith('polling')).toEqual([]);
     const failed = {
-      errorKey: expect.stringMatching(/^sync#failed#/),
-      error: { id: 'declined', expected: true },
+      errorKey: expect.stringMatching(/^sync#expected#/),
+      error: { id: expect.stringMatching(/^declined\./), expected: true },
     };
     expect(await continueWith('declined')).toMatchObject([failed, failed]);
     await local.jobs.cancel(sync, 'a');

@@ -67,7 +67,7 @@ describe('the overview', () => {
     expect(alerts).toEqual([]);
     expect(jobs).toMatchObject([
       { name: 'payout', active: { value: 0 }, retrying: { value: 1 }, waiting: { value: 2 } },
-      { name: 'transfer', failed: { value: 1 } },
+      { name: 'transfer', failed: { value: 0 }, expected: { value: 1 } },
     ]);
   });
 
@@ -91,7 +91,7 @@ describe('the overview', () => {
     });
   });
 
-  it('counts unexpected failures by their error, for 24 hours', async () => {
+  it('counts unexpected failures by their error', async () => {
     const invoice = defineJob({
       name: 'invoice',
       input: v.number(),
@@ -106,21 +106,17 @@ describe('the overview', () => {
     await local.clock.advance(minutes(3));
 
     const { failures, ...overview } = await readStatus(source, 'invoice');
-    const [top, ...others] = requireValue(failures.failed);
+    const [top] = requireValue(failures.failed);
 
     expect(listAlerts(overview)).toEqual([
       expect.stringMatching(/^3 invoice jobs have failed unexpectedly: 2 of them .* "TypeError"/),
     ]);
     expect(top).toMatchObject({ count: 2, message: expect.stringMatching(/^order \d has no/) });
-    expect(others.filter(({ isExpected }) => isExpected)).toMatchObject([
-      { error: 'card-declined' },
-    ]);
+    expect(requireValue(failures.expected)).toMatchObject([{ error: 'card-declined' }]);
     expect((await listKeys(source, { tab: 'failed', error: top?.errorId })).toSorted()).toEqual([
       '2',
       '3',
     ]);
-    await local.clock.advance(hours(24));
-    expect((await readOverview(source)).alerts).toEqual([]);
   });
 
   it('lists a parent after its child, and until it is retried, unless all failures of its children were expected', async () => {

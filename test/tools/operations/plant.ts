@@ -36,9 +36,17 @@ const failure = { code: 'planted', message: 'it was planted as failed', facts: {
 /** Plants jobs that have ended, with the keys `failed-0` or `succeeded-0` and up. The last one is the newest. */
 export async function plantEndedJobs(
   ground: Ground,
-  { name, count, status }: Planting & { readonly status: 'succeeded' | 'failed' },
+  {
+    name,
+    count,
+    status,
+    expected,
+  }: Planting & { readonly status: 'succeeded' | 'failed'; readonly expected?: true },
 ): Promise<void> {
-  const fields = status === 'failed' ? { status, failure } : { status };
+  const fields =
+    status === 'failed'
+      ? { status, failure: { ...failure, ...(expected && { expected }) } }
+      : { status };
   await commitAll(ground, count, (i) => [
     put(createJob(ground, name, `${status}-${i}`, count - i, fields)),
   ]);

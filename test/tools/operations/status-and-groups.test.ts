@@ -50,7 +50,9 @@ describe('lanekeeper status', () => {
 
     const { stdout } = await createCli(source)('status payout');
 
-    expect(stdout).toMatch(/\nERROR +JOBS +FIRST +MESSAGE\nbank-busy +1 retrying +15 min ago /);
+    expect(stdout).toMatch(
+      /\nERROR +JOBS +FIRST +MESSAGE\nbank-busy\.\w+ +1 retrying +15 min ago /,
+    );
   });
 
   it('says what the overview says, and exits with 1', async () => {
@@ -69,17 +71,17 @@ describe('lanekeeper status', () => {
     expect(stdout + json.stdout).not.toContain(secret);
   });
 
-  it('says how many of the failures are expected', async () => {
+  it('does not count an expected failure among the failed jobs', async () => {
     const { lanekeeper } = await blockGroups();
 
-    expect((await lanekeeper('status')).stdout).toMatch(/\npayout .* 1 \(1 expected\)\n/);
+    expect((await lanekeeper('status')).stdout).toMatch(/FAILED\npayout .* 0\n/);
   });
 
   it('adds the errors and groups of one name, and lists the names for an unknown one', async () => {
     const { lanekeeper } = await blockGroups();
 
     expect((await lanekeeper('status payout')).stdout).toMatch(
-      /\niban-rejected +1 failed, expected .*\nada +stuck +1 /s,
+      /\niban-rejected\.\w+ +1 failed, expected .*\nada +stuck +1 /s,
     );
     expect((await lanekeeper('status webhooks')).stdout).toMatch(/\ncust-2 +RangeError .*too long/);
     expect(await lanekeeper('status payuot')).toMatchObject({

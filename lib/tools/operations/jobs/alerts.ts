@@ -1,5 +1,6 @@
 // Finds the jobs and groups that need attention, for the overview.
 
+import { parseErrorName } from '../../../core/failures/error-ids.ts';
 import { parseJobName } from '../../../core/resources/resources.ts';
 import { thresholds } from '../../../core/telemetry/metric-names.ts';
 import { elapsed, type Instant, seconds } from '../../../core/time.ts';
@@ -29,7 +30,7 @@ export interface NameIndexes {
   /** Waiting for other jobs: in a line, or for their children. */
   readonly behind: Section<readonly DueItem[]>;
   readonly retrying: Section<readonly ErrorItem[]>;
-  /** In the last 24 hours. */
+  /** Failed unexpectedly, at any time. */
   readonly failed: Section<readonly ErrorItem[]>;
 }
 
@@ -71,10 +72,7 @@ async function checkName(source: JobSource, indexes: NameIndexes): Promise<reado
 
 function checkFailed(source: JobSource, { name, failed }: NameIndexes): readonly Alert[] {
   const isCutOff = failed.kind === 'cut-off';
-  const jobs = found(
-    listItems(failed).filter(({ isExpected }) => !isExpected),
-    isCutOff,
-  );
+  const jobs = found(listItems(failed), isCutOff);
   const [top] = countByError(jobs.value);
   if (top === undefined) return [];
   const { error, count, first, last, errorId } = top;
@@ -88,15 +86,16 @@ function checkFailed(source: JobSource, { name, failed }: NameIndexes): readonly
     same: say`${least}${share} of them with the same ${code(error)}, ${when} ${ago}.`,
   };
   const shape = count > 1 ? 'same' : 'allDiffer';
-  const isOnlyParents = jobs.value.every((job) => job.errorId === 'child-failed');
+  const isOnlyParents = jobs.value.every((job) => parseErrorName(job.errorId) === 'child-failed');
   const advice = {
     'child-failed': say`Retry a parent once its children have succeeded.`,
     deadlock: say`Jobs were waiting for children in each other's groups. Open the failed job, whose error says what to retry.`,
-  }[errorId];
+  }[error];
   return [
     {
       kind: isOnlyParents ? 'child-failed' : 'failed',
       name,
+      happenedAt: jobs.value.at(-1)?.errorAt,
       title: say`${formatCount(jobs, `${name} job`)} ${pickVerb(jobs, 'has', 'have')} failed unexpectedly`,
       detail: joinSentences(details[jobs.value.length === 1 ? 'only' : shape], advice),
       link: { label: 'Show failures', to: { kind: 'failures', name } },
@@ -115,7 +114,8 @@ async function checkRetrying(source: JobSource, { name, retrying }: NameIndexes)
   const age = formatAge(elapsed(oldest.errorAt, clock.now()));
   const isOne = jobs.value.length === 1;
   const all = pickVerb(jobs, 'It', 'They');
-  const who = top.count === jobs.value.length ? all : `${formatNumber(top.count)} of them`;
+  const { length } = jobs.value.filter(({ errorId }) => parseErrorName(errorId) === top.error);
+  const who = length === jobs.value.length ? all : `${formatNumber(length)} of them`;
   const state = job && describeState(job, clock.now());
   const alert: Alert = {
     kind: 'retrying',

@@ -22,7 +22,6 @@ export interface ErrorItem {
   readonly id: JobId;
   readonly errorAt: Instant;
   readonly errorId: string;
-  readonly isExpected: boolean;
 }
 
 /** How much is read of each of an index's 8 shards. */
@@ -63,9 +62,8 @@ export async function readErrors(
     id: parseJobId(row),
     errorAt: Number(row['errorAt']) as Instant,
     errorId: String(Object(row['error']).id),
-    isExpected: Object(row['error']).expected === true,
   });
-  const descending = partition === 'failed';
+  const descending = partition !== 'retrying';
   const query = { index: errorsIndex.index, limit: perShard, startAt: since, descending };
   const rows = await readSection(() => readShards(store, listErrorKeys(name, partition), query));
   return mapSection(rows, (all) => all.map(toItem).sort((a, b) => a.errorAt - b.errorAt));

@@ -11,7 +11,7 @@ import {
 } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/lines/settings.ts';
 import { type DuePartition, listDueKeys } from '../../../jobs/row/due.ts';
-import { listErrorKeys } from '../../../jobs/row/errors.ts';
+import { listErrorKeys, listFailedKeys } from '../../../jobs/row/errors.ts';
 import { type JobRow, parseJobId } from '../../../jobs/row/job-row.ts';
 import { formatListKey } from '../../../jobs/row/job-writes.ts';
 import { listGroupNames, selectJobNames } from '../catalog.ts';
@@ -125,7 +125,8 @@ function choosePartitions(
     // A project without jobs has no table for them.
     return { index: dueIndex, keys: names.length === 0 ? [] : partitions.flatMap(listDueKeys) };
   }
-  if (tab === 'failed' || tab === 'retrying')
+  if (tab === 'failed') return { index: errorsIndex, keys: names.flatMap(listFailedKeys), error };
+  if (tab === 'retrying')
     return { index: errorsIndex, keys: names.flatMap((each) => listErrorKeys(each, tab)), error };
   const keys = names.flatMap((each) => shards.map((shard) => formatListKey(each, shard)));
   return { index: listIndex, keys };

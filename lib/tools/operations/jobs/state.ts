@@ -1,6 +1,7 @@
 // Says in words what a job does or waits for. Each page and command takes its wording from here.
 
 import { assertNever } from '../../../core/assert-never.ts';
+import { findHost } from '../../../core/failures/error-ids.ts';
 import { thresholds } from '../../../core/telemetry/metric-names.ts';
 import { addDuration, elapsed, type Instant, minutes } from '../../../core/time.ts';
 import {
@@ -94,9 +95,8 @@ export function describeRemoval({ catalog }: JobSource, job: JobRow): Text | und
 export function describeOutage({ catalog }: JobSource, job: JobRow, subject = 'It') {
   const { unavailableSince: since, failure } = job;
   if (hasEnded(job) || since === undefined || failure === undefined) return undefined;
-  // An error of the network has the host as a fact, and the message of `httpFailure` begins with it.
-  const host = failure.facts['host'] ?? /^https?:\/\/(\S+) answered/.exec(failure.message)?.[1];
-  const service = typeof host === 'string' ? say`the host ${code(host)}` : 'a service';
+  const host = findHost(failure);
+  const service = host === undefined ? 'a service' : say`the host ${code(host)}`;
   const limit = catalog.jobs.find(({ name }) => name === job.name)?.maxUnavailable;
   const end = limit === undefined ? code('retry.maxUnavailable') : time(addDuration(since, limit));
   return say`${subject} has been waiting for ${service} since ${time(since)}. If that is unavailable beyond ${end}, the job uses up its attempts and fails.`;

@@ -245,8 +245,8 @@ export interface JobTotals {
   readonly waiting: Section<number>;
   /** When the longest wait for a group or a limit began. */
   readonly waitingSince: Instant | undefined;
-  /** In the last 24 hours, with the expected failures. */
+  /** The unexpected failures that nobody has retried, cancelled or erased. */
   readonly failed: Section<number>;
-  /** How many of `failed` are expected, such as declined cards. */
-  readonly expected: number;
+  /** The expected failures of the last 24 hours, such as declined cards. */
+  readonly expected: Section<number>;
 }

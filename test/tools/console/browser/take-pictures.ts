@@ -9,7 +9,7 @@ import { sceneAddresses, startScene } from './scene.ts';
 await using browser = await chromium.launch({ executablePath: findOrInstallChromium() });
 
 await using scene = await startScene();
-await takePicture('overview', scene.readOnly, sceneAddresses.overview, 'Failed in 24 h');
+await takePicture('overview', scene.readOnly, sceneAddresses.overview, 'Longest wait');
 await takePicture('failures', scene.dev, sceneAddresses.failures, 'Failed jobs');
 await takePicture('group', scene.writable, sceneAddresses.group, 'Unfinished jobs');
 await takePicture('job', scene.dev, sceneAddresses.job, 'add-totals');

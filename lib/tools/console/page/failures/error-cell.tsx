@@ -10,7 +10,6 @@ export function ErrorCell({ error, message, isExpected, blocks }: ErrorCellProps
   return (
     <div class="error">
       <code class={isExpected ? undefined : 'red'}>{error}</code>
-      {isExpected && <span class="pill grey">expected</span>}
       {blocks && <span class="pill red">blocks {blocks}</span>}
       {message && <small>{message}</small>}
     </div>

@@ -1,6 +1,7 @@
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { isQueueOrConsumer } from '../../../operations/catalog.ts';
-import type { ErrorCount } from '../../../operations/failures.ts';
+import type { DeadLetterCount, ErrorCount } from '../../../operations/failures.ts';
 import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { Section } from '../../../operations/section.ts';
 import { toAddress, useQuery } from '../address.ts';
@@ -34,6 +35,14 @@ export function FailuresPage() {
   const poll = usePoll(JSON.stringify(query), () => readBody(api.failures.$get({ query })));
   const queues = catalog.queues.filter(isQueueOrConsumer);
   const names = [...catalog.jobs, ...queues].map(({ name }) => [name, name] as const);
+  const period = (
+    <FilterSelect
+      label="Period"
+      value={filters.hours}
+      choices={periods}
+      toAddress={(hours) => toAddress({ kind: 'failures', ...filters, hours })}
+    />
+  );
   return (
     <>
       <Title text="Failures">
@@ -47,20 +56,16 @@ export function FailuresPage() {
             choices={[['', 'All names'], ...names]}
             toAddress={(name) => toAddress({ kind: 'failures', ...filters, name })}
           />
-          <FilterSelect
-            label="Period"
-            value={filters.hours}
-            choices={periods}
-            toAddress={(hours) => toAddress({ kind: 'failures', ...filters, hours })}
-          />
         </div>
       </Title>
       <Loaded poll={poll}>
-        {({ failed, retrying, messages, since }) => (
+        {({ failed, expected, retrying, messages, deadLetters, since }) => (
           <>
-            <Errors status="failed" errors={failed} since={since} />
-            <Errors status="retrying" errors={retrying} />
+            <Errors kind="failed" errors={failed} />
+            <Errors kind="retrying" errors={retrying} />
             <FailingMessages messages={messages} />
+            <DeadLetterCounts counts={deadLetters} />
+            <Errors kind="expected" errors={expected} since={since} end={period} />
           </>
         )}
       </Loaded>
@@ -72,7 +77,13 @@ const wordings = {
   failed: {
     title: 'Failed jobs',
     note: 'They run again only if you retry them. Cancel them to dismiss them.',
-    empty: 'No job has failed in this period.',
+    empty: 'No job has failed unexpectedly.',
+    times: ['First', 'Last'],
+  },
+  expected: {
+    title: 'Expected failures',
+    note: 'Your code has given these jobs up, as for a declined card.',
+    empty: 'There are none in this period.',
     times: ['First', 'Last'],
   },
   retrying: {
@@ -84,15 +95,16 @@ const wordings = {
 } as const;
 
 interface ErrorsProps {
-  readonly status: keyof typeof wordings;
+  readonly kind: keyof typeof wordings;
   readonly errors: Section<readonly ErrorCount[]>;
   readonly since?: number;
+  readonly end?: ComponentChildren;
 }
 
-function Errors({ status, errors, since }: ErrorsProps) {
-  const { title, note, empty } = wordings[status];
+function Errors({ kind, errors, since, end }: ErrorsProps) {
+  const { title, note, empty } = wordings[kind];
   return (
-    <Card title={title} note={note}>
+    <Card title={title} note={note} end={end}>
       <ListSection
         section={errors}
         subject={`the ${title.toLowerCase()}`}
@@ -103,7 +115,7 @@ function Errors({ status, errors, since }: ErrorsProps) {
           <Table
             class="errors"
             rows={rows}
-            columns={listColumns(status, since)}
+            columns={listColumns(kind, since)}
             getKey={({ name, errorId }) => `${name} ${errorId}`}
           />
         )}
@@ -112,10 +124,11 @@ function Errors({ status, errors, since }: ErrorsProps) {
   );
 }
 
-function listColumns(status: ErrorsProps['status'], since?: number): Column<ErrorCount>[] {
-  const [first, last] = wordings[status].times;
+function listColumns(kind: ErrorsProps['kind'], since?: number): Column<ErrorCount>[] {
+  const [first, last] = wordings[kind].times;
+  const status = kind === 'retrying' ? kind : 'failed';
   function renderButtons({ name, errorId: error, count }: ErrorCount) {
-    const filters = { status, name, error, since };
+    const filters = { status, name, error, since } as const;
     const retry = status === 'failed' ? `Retry ${formatNumber(count)}` : 'Retry now';
     return (
       <div class="buttons">
@@ -128,7 +141,11 @@ function listColumns(status: ErrorsProps['status'], since?: number): Column<Erro
     {
       title: 'Error',
       render: ({ blockedGroups, ...row }) => (
-        <ErrorCell {...row} blocks={blockedGroups > 0 && formatCount(blockedGroups, 'group')} />
+        <ErrorCell
+          {...row}
+          isExpected={kind === 'expected'}
+          blocks={blockedGroups > 0 && formatCount(blockedGroups, 'group')}
+        />
       ),
     },
     {
@@ -145,3 +162,22 @@ function listColumns(status: ErrorsProps['status'], since?: number): Column<Erro
     { title: 'Actions', isUntitled: true, render: renderButtons },
   ];
 }
+
+function DeadLetterCounts({ counts }: { counts: Section<readonly DeadLetterCount[]> }) {
+  return (
+    <Card title="Dead letters" note="Open a queue to read their errors, and to redrive them.">
+      <ListSection section={counts} subject="the dead letters" empty="No queue has dead letters.">
+        {(rows) => <Table rows={rows} columns={deadLetterColumns} getKey={({ name }) => name} />}
+      </ListSection>
+    </Card>
+  );
+}
+
+const deadLetterColumns: readonly Column<DeadLetterCount>[] = [
+  { title: 'Queue', render: ({ name }) => <NameLink to={{ kind: 'queue', name }} text={name} /> },
+  {
+    title: 'Messages',
+    class: 'number',
+    render: ({ count }) => <b class="red">{formatNumber(count)}</b>,
+  },
+];

@@ -54,14 +54,7 @@ const jobColumns: readonly Column<JobTotals>[] = [
     class: 'number wide',
     render: ({ waitingSince: time }) => (time === undefined ? '–' : <Time time={time} as="age" />),
   },
-  {
-    title: 'Failed in 24 h',
-    class: 'number',
-    render: ({ failed, expected }) => {
-      const areAllExpected = failed.kind === 'read' && failed.value === expected;
-      return areAllExpected ? <Count section={failed} /> : <Count section={failed} tone="red" />;
-    },
-  },
+  { title: 'Failed', class: 'number', render: (job) => <Count section={job.failed} tone="red" /> },
 ];
 
 const queueColumns: readonly Column<QueueTotals>[] = [

@@ -25,7 +25,7 @@ export interface JobFilters {
   /** @default all jobs of the project */
   readonly name?: string | undefined;
   readonly status?: (typeof statusFilters)[number] | undefined;
-  /** An error's name, such as `http-503` or `TypeError`. `TypeError.56f223` selects one of the messages of that error. */
+  /** An error's name, such as `http-503` or `TypeError`. `TypeError.56f223` selects one of the messages or hosts of that error. */
   readonly error?: string | undefined;
   /** When the job failed or began to fail, or else when it last changed. In milliseconds since 1970. */
   readonly since?: number | undefined;
