@@ -1,6 +1,6 @@
 // The fixed times, counts and sizes of jobs. Those that queues need too are in core/resources/resources.ts.
 
-import { days, hours, minutes, seconds } from '../core/time.ts';
+import { days, minutes, seconds } from '../core/time.ts';
 
 export const jobDurations = {
   /** The sweeper checks a job again after this time, to find uploads that were still in flight. */
@@ -14,8 +14,11 @@ export const jobDurations = {
   wakeUpRetention: minutes(5),
   /** The timer leaves the follow-up of a write to the relay for this long. */
   relayGrace: minutes(2),
-  /** How often the timer checks the lines of waiting jobs for damage, and how long a job must have waited. */
-  auditInterval: hours(1),
+  /**
+   * How often the timer checks the lines of waiting jobs for damage, and how long a job must have waited. It also looks
+   * at a stuck job this often. With 45 minutes or more, the alarm `Failing` would clear between two reports.
+   */
+  auditInterval: minutes(30),
 } as const;
 
 /** How often these may happen to a job before it fails. Both count from zero again after each saved step or wait. */

@@ -38,12 +38,19 @@ export class CloudWatch {
       }
   }
 
-  /** Returns the names of the alarms that fire at this time. Their last period ends then. */
-  listFiring(now: number): string[] {
-    return this.#alarms.filter((alarm) => this.#fires(alarm, now)).map((each) => each.AlarmName);
+  /**
+   * Returns the names of the alarms that fire at this time. Their last period ends then.
+   *
+   * @param lookBack - how many older periods may stand in for those without data. AWS doesn't promise a number. It is 2
+   * in the examples of "How alarm state is evaluated when data is missing"
+   */
+  listFiring(now: number, lookBack = 2): string[] {
+    return this.#alarms
+      .filter((alarm) => this.#fires(alarm, now, lookBack))
+      .map((each) => each.AlarmName);
   }
 
-  #fires(alarm: Alarm, now: number): boolean {
+  #fires(alarm: Alarm, now: number, lookBack: number): boolean {
     const { AlarmName, AlarmDescription, AlarmActions, OKActions, ...condition } = alarm;
     const { Metrics, Threshold, ComparisonOperator, TreatMissingData, ...periods } = condition;
     const { EvaluationPeriods, DatapointsToAlarm, ...unknown } = periods;
@@ -53,9 +60,10 @@ export class CloudWatch {
       LessThanThreshold: (value: number) => value < Threshold,
     });
     const isMissingBreaching = choose(TreatMissingData, { breaching: true, notBreaching: false });
-    const values = Array.from({ length: EvaluationPeriods }, (_, age) =>
+    const present = Array.from({ length: EvaluationPeriods + lookBack }, (_, age) =>
       this.#evaluate(Metrics, now, age),
-    );
+    ).filter((value) => value !== undefined);
+    const values = Array.from({ length: EvaluationPeriods }, (_, index) => present[index]);
     const breaching = values.filter((value) =>
       value === undefined ? isMissingBreaching : compare(value),
     );
@@ -90,8 +98,10 @@ export class CloudWatch {
   }
 }
 
-/** Knows `+`, `-` and `IF` with `>` or `>=`. In a sum, a missing value counts as 0, unless all are missing. */
+/** Knows `FILL` with 0, `+`, `-` and `IF` with `>` or `>=`. In a sum, a missing value counts as 0, unless all are missing. */
 function calculate(expression: string, inputs: Readonly<Record<string, Value>>): Value {
+  const [, filled] = /^FILL\((.+), 0\)$/.exec(expression) ?? [];
+  if (filled !== undefined) return calculate(filled, inputs) ?? 0;
   const values = expression.split(' + ').flatMap((term) => calculateIf(term, inputs) ?? []);
   return values.length === 0 ? undefined : values.reduce((a, b) => a + b);
 }

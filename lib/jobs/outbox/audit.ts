@@ -19,12 +19,12 @@ import { type FollowUpRun, followUp } from './follow-up.ts';
 /** Leaves most sockets to the jobs that are due. */
 const concurrency = 8;
 
-/** The audit is part of the timer's first run in each hour. */
+/** The audit is part of the timer's first run in each half hour. */
 export function isTimeForAudit(now: Instant): boolean {
   return now % jobDurations.auditInterval < jobDurations.timerInterval;
 }
 
-/** Checks each line in which a job has waited for over an hour, and each such parent. It mends what a manual edit has broken, and ends deadlocks. */
+/** Checks each line in which a job has waited for half an hour, and each such parent. It mends what a manual edit has broken, and ends deadlocks. */
 export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
   try {
     const ids = await findLongWaitingJobs(run);
@@ -36,11 +36,11 @@ export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
         await auditJob(run, id).catch((error) => reportFailedTimerWork(run, id, error));
     });
   } catch (error) {
-    reportFailedTimerWork(run, 'the hourly check of waiting jobs', error);
+    reportFailedTimerWork(run, 'the check of waiting jobs', error);
   }
 }
 
-/** Of the jobs that have waited for over an hour, returns the first of each line, and all parents. */
+/** Of the jobs that have waited for half an hour, returns the first of each line, and all parents. */
 async function findLongWaitingJobs(run: FollowUpRun): Promise<readonly JobId[]> {
   const endAt = subtractDuration(run.clock.now(), jobDurations.auditInterval);
   const dueKeys = Object.keys(run.deployed).flatMap((name) => listDueKeys(`behind#${name}`));

@@ -9,7 +9,6 @@ import {
   addDuration,
   type Duration,
   elapsed,
-  hours,
   type Instant,
   minutes,
   multiply,
@@ -170,7 +169,8 @@ async function visitJob(shard: Shard, indexRow: Row): Promise<void> {
 
   // The follow-up didn't finish, so we postpone the job. Otherwise it would be the first of its shard in every run.
   const now = shard.clock.now();
-  const nextTry = job ? findNextTry(job, now) : addDuration(now, hours(1));
+  const { auditInterval } = jobDurations;
+  const nextTry = job ? findNextTry(job, now, auditInterval) : addDuration(now, auditInterval);
   await tryWrites(shard, [buildPostponement(row, nextTry)]);
   if (job && elapsed(job.changedAt, now) >= stuckAfter) await handleStuckJob(shard, job);
 }

@@ -70,6 +70,7 @@ function reportAlarm(
     Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why.`,
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
-  const detail = say`It began at ${time(since)}. If its cause is over, it clears within 20 minutes. If not, ${advice ?? `this still holds: ${meaning}`}`;
+  const delay = kind === 'Failing' ? '45 minutes' : '30 minutes';
+  const detail = say`It began at ${time(since)}. If its cause is over, it clears within ${delay}. If not, ${advice ?? `this still holds: ${meaning}`}`;
   return { kind: 'alarm', title, detail };
 }

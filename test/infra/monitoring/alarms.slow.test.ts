@@ -48,25 +48,25 @@ describe('the alarms of a Lanekeeper', () => {
     const render = 'JobrenderMessagesQueue';
 
     expect(describeAlarms(mixedStack().template)).toEqual({
-      'slow/Failing': `faults(slow) + ${errors('Jobslow')} >= 1 in 900 s`,
+      'slow/Failing': `FILL(faults(slow) + ${errors('Jobslow')}, 0) >= 1 in 1 of 3 × 900 s`,
       'slow/Waiting': `${age('JobslowMessagesQueue')} >= 2100 in 300 s`,
-      'render/Failing': 'faults(render) >= 1 in 900 s',
+      'render/Failing': 'FILL(faults(render), 0) >= 1 in 1 of 3 × 900 s',
       'render/Waiting': `IF(ApproximateNumberOfMessagesNotVisible(${render}) > 0, ${age(render)} - 21600, ${age(render)}) >= 900 in 300 s`,
-      'small/Failing': `faults(small) + ${errors('Jobsmall')} >= 1 in 900 s`,
+      'small/Failing': `FILL(faults(small) + ${errors('Jobsmall')}, 0) >= 1 in 1 of 3 × 900 s`,
       'small/Waiting': `${age('JobsmallMessagesQueue')} >= 900 in 300 s`,
-      'greet/Failing': 'faults(greet) >= 1 in 900 s',
-      'pay/Failing': 'faults(pay) >= 1 in 900 s',
+      'greet/Failing': 'FILL(faults(greet), 0) >= 1 in 1 of 3 × 900 s',
+      'pay/Failing': 'FILL(faults(pay), 0) >= 1 in 1 of 3 × 900 s',
       'pay/Blocked': 'blocked(pay) >= 1 in 1 of 4 × 300 s',
-      'orders/Failing': `faults(orders) + ${errors('Queueorders')} >= 1 in 900 s`,
+      'orders/Failing': `FILL(faults(orders) + ${errors('Queueorders')}, 0) >= 1 in 1 of 3 × 900 s`,
       'orders/Waiting': `${age('own.fifo')} >= 900 in 300 s`,
       'orders/Blocked': 'blocked(orders) >= 1 in 1 of 4 × 300 s',
       'orders/DeadLetters': 'ApproximateNumberOfMessagesVisible(dead.fifo) >= 1 in 300 s',
       EventsLate:
         'events-late(Test/Lanekeeper) + NumberOfNotificationsFailed(Events) >= 1 in 1 of 3 × 300 s',
       EngineLate: 'engine-late(Test/Lanekeeper) >= 1 in 3 of 3 × 300 s',
-      'timer/Stopped': 'ran(timer) < 1 in 2 of 2 × 300 s, or no data',
-      'schedules/Stopped': 'ran(schedules) < 1 in 2 of 2 × 300 s, or no data',
-      'cleanup/Stopped': 'ran(cleanup) < 1 in 24 of 24 × 3600 s, or no data',
+      'timer/Stopped': 'FILL(ran(timer), 0) < 1 in 2 of 2 × 300 s, or no data',
+      'schedules/Stopped': 'FILL(ran(schedules), 0) < 1 in 2 of 2 × 300 s, or no data',
+      'cleanup/Stopped': 'FILL(ran(cleanup), 0) < 1 in 24 of 24 × 3600 s, or no data',
     });
   });
 
@@ -90,7 +90,7 @@ describe('the alarms of a Lanekeeper', () => {
 describe('the alarms of a QueueFunction', () => {
   it('need no metric of its handler', () => {
     expect(describeAlarms(workerStack().template)).toEqual({
-      Failing: `${errors('OrdersWorker')} >= 1 in 900 s`,
+      Failing: `FILL(${errors('OrdersWorker')}, 0) >= 1 in 1 of 3 × 900 s`,
       Waiting: `${age('OrdersWorkerMessagesQueue')} >= 900 in 300 s`,
       DeadLetters:
         'ApproximateNumberOfMessagesVisible(OrdersWorkerMessagesDeadLetters) >= 1 in 300 s',

@@ -6,7 +6,7 @@ import { Stack } from 'aws-cdk-lib';
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withMetrics } from '../../../lib/aws/embedded-metrics.ts';
 import { type Backend, overrideBackend } from '../../../lib/core/ports/backend.ts';
-import { type Duration, milliseconds, minutes } from '../../../lib/core/time.ts';
+import { type Duration, hours, milliseconds, minutes } from '../../../lib/core/time.ts';
 import { readLocalJobs } from '../../../lib/local/start-local.ts';
 import { readOverview } from '../../../lib/tools/operations/overview.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
@@ -104,10 +104,10 @@ afterEach(() => {
 
 describe('the alarms of a shop', { timeout: 120_000 }, () => {
   it.each(Object.keys(incidents) as (keyof typeof incidents)[])(
-    'fire in time if %s, the overview says why, and the repair clears both',
+    'fire once and in time if %s, the overview says why, and the repair clears both',
     async (title) => {
       const incident: Incident = incidents[title];
-      const { shop, watch, firstFired } = await startWatchedShop();
+      const { shop, watch, pages } = await startWatchedShop();
 
       await incident.cause(shop);
       // An outage is over in its last minute.
@@ -116,10 +116,11 @@ describe('the alarms of a shop', { timeout: 120_000 }, () => {
       await watch(minutes(1));
       await endIncident(shop, incident);
 
-      expect(await watch(minutes(35))).toEqual([]);
+      expect(await watch(minutes(50))).toEqual([]);
       const { alarms: limits, says } = expectations[title];
-      expect([...firstFired.keys()].toSorted()).toEqual(Object.keys(limits).toSorted());
-      for (const [name, minute] of firstFired)
+      for (const each of pages)
+        expect(each.map(({ name }) => name).toSorted()).toEqual(Object.keys(limits).toSorted());
+      for (const { name, minute } of pages.flat())
         expect(minute, name).toBeLessThanOrEqual(Number(limits[name]));
       expect(listUnfinishedWork(shop)).toEqual([]);
       expect(during[0]).toMatch(says);
@@ -128,7 +129,7 @@ describe('the alarms of a shop', { timeout: 120_000 }, () => {
   );
 
   it.each(Object.entries<Incident>(harmlessCases))('stay silent if %s', async (_, incident) => {
-    const { shop, watch, firstFired } = await startWatchedShop();
+    const { shop, watch, pages } = await startWatchedShop();
 
     await incident.cause(shop);
     await watch(incident.duration);
@@ -136,9 +137,19 @@ describe('the alarms of a shop', { timeout: 120_000 }, () => {
     await endIncident(shop, incident);
     await watch(minutes(15));
 
-    expect(firstFired).toEqual(new Map());
+    expect(pages.flat()).toEqual([]);
     // The overview shows a late relay at once, although nobody is paged for it yet.
     expect(alerts.filter((alert) => !alert.includes("the relay's work"))).toEqual([]);
+  });
+
+  it('page once for a job whose attempts are ever further apart in a long outage', async () => {
+    const { shop, watch, pages } = await startWatchedShop();
+    shop.troubles.add('partner-down');
+    await shop.submitInvoice();
+
+    await watch(hours(4), () => shop.local.clock.advance(minutes(1)));
+
+    for (const each of pages) expect(each).toMatchObject([{ name: 'invoice/Failing' }]);
   });
 
   it.each([
@@ -169,24 +180,33 @@ async function startWatchedShop(editLine = (line: string) => line) {
   onTestFinished(async () => shop.local[Symbol.asyncDispose]());
   countLambdaErrors(shop, cloudWatch);
 
-  /** By the name of each alarm, how many minutes after the cause it has fired. */
-  const firstFired = new Map<string, number>();
+  // The alarms are evaluated with and without CloudWatch's look-back. A page's minute counts from the cause.
+  const evaluations = [0, 2].map((lookBack) => ({
+    lookBack,
+    firing: [] as string[],
+    pages: [] as { name: string; minute: number }[],
+  }));
   let minute = -5;
-  /** Returns the alarms that fire at the end. */
-  async function watch(duration: Duration): Promise<readonly string[]> {
-    let firing: string[] = [];
+  function evaluate(evaluation: (typeof evaluations)[number]): void {
+    const names = cloudWatch
+      .listFiring(shop.local.clock.now(), evaluation.lookBack)
+      .map((name) => name.replace('Test/Lanekeeper/', ''));
+    for (const name of names)
+      if (!evaluation.firing.includes(name)) evaluation.pages.push({ name, minute });
+    evaluation.firing = names;
+  }
+  /** Returns the alarms that fire at the end, in either evaluation. */
+  async function watch(duration: Duration, passMinute = shop.passMinute) {
     for (const end = minute + duration / minutes(1); minute < end; ) {
-      await shop.passMinute();
+      await passMinute();
       minute += 1;
       sampleQueues(shop, cloudWatch);
-      const names = cloudWatch.listFiring(shop.local.clock.now());
-      firing = names.map((name) => name.replace('Test/Lanekeeper/', ''));
-      for (const name of firing) if (!firstFired.has(name)) firstFired.set(name, minute);
+      evaluations.forEach(evaluate);
     }
-    return firing;
+    return [...new Set(evaluations.flatMap(({ firing }) => firing))];
   }
   await watch(minutes(5));
-  return { shop, watch, firstFired };
+  return { shop, watch, pages: evaluations.map(({ pages }) => pages) };
 }
 
 /** Gives a local function the `LANEKEEPER_METRICS` of its counterpart in the template. */

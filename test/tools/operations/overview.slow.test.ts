@@ -67,7 +67,7 @@ describe('the overview', () => {
     expect(alerts).toEqual([]);
     expect(jobs).toMatchObject([
       { name: 'payout', active: { value: 0 }, retrying: { value: 1 }, waiting: { value: 2 } },
-      { name: 'transfer', failed: { value: 0 }, expected: { value: 1 } },
+      { name: 'transfer', failed: { value: 0 } },
     ]);
   });
 
@@ -217,7 +217,7 @@ describe('the overview', () => {
       'The alarm shop/Lanekeeper/transfer/Blocked is firing',
     ]);
     expect(toWords(alerts[2]?.detail)).toMatch(
-      /If its cause is over, it clears within 20 minutes. If not, this still holds: A group waits. See the docs$/,
+      /If its cause is over, it clears within 30 minutes. If not, this still holds: A group waits. See the docs$/,
     );
   });
 
