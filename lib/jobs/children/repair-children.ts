@@ -42,8 +42,8 @@ async function repairChild(
 ): Promise<boolean> {
   const child = await readJobOrThrow(engine.store, id);
   if (child?.parent?.incarnation === parent.incarnation) {
-    // No worker will run a job whose definition was removed.
-    if (!Object.hasOwn(engine.deployed, child.name)) emitStuckJob(engine, child);
+    // No worker will run a job whose definition was removed. It has no alarm either, so we report its parent.
+    if (!Object.hasOwn(engine.deployed, child.name)) emitStuckJob(engine, parent);
     return false;
   }
   // If we found a job, it is a new one that has got the child's key since.

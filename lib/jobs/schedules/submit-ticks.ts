@@ -143,10 +143,13 @@ async function skipTicks(
   reason: SkipReason,
   jobAge?: Duration,
 ) {
-  const { run, schedule } = position;
+  const { run, schedule, row } = position;
   const { observe, clock } = run.engine;
   const count = ticks.length;
-  const change = { set: { handledUntil: ticks.at(-1) }, add: { skippedTicks: count } };
+  const first = row?.lost && row.lost.last === row.handledUntil ? row.lost.first : ticks[0];
+  const last = ticks.at(-1);
+  const loss = reason !== 'overlap' && { lost: { first, last, skippedAt: clock.now(), reason } };
+  const change = { set: { handledUntil: last, ...loss }, add: { skippedTicks: count } };
   const result = await tryCommit(run.engine, [buildMove(position, change)], run.engine.scope);
   // After a lost response, the write may have been refused because its first send succeeded.
   if (result.kind === 'committed' || result.wasResent)

@@ -8,7 +8,7 @@ import { say, time } from './text.ts';
 
 /** The alerts that say why an alarm of each kind fires. */
 const explanations: Readonly<Record<string, readonly Alert['kind'][]>> = {
-  Failing: ['failed', 'retrying', 'schedule'],
+  Failing: ['failed', 'retrying', 'removed', 'schedule'],
   Waiting: ['waiting', 'blocked'],
   Blocked: ['blocked'],
   DeadLetters: ['dead-letters'],
@@ -67,7 +67,7 @@ function reportAlarm(
   // The description sends the reader to `status`, which is where they are.
   const meaning = description.replace(/ "lanekeeper status[^"]*" says more\./, '');
   const advice = {
-    Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why.`,
+    Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why. Otherwise, search the timer's log for "job-overdue".`,
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
   const delay = kind === 'Failing' ? '45 minutes' : '30 minutes';

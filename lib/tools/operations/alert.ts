@@ -8,6 +8,7 @@ export const alertKinds = [
   'timer',
   'failed',
   'child-failed',
+  'removed',
   'blocked',
   'waiting',
   'alarm',

@@ -1,7 +1,7 @@
 import type { JobId } from '../../core/ids.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
-import { elapsed, type Instant } from '../../core/time.ts';
+import { days, elapsed, type Instant } from '../../core/time.ts';
 import { jobDurations } from '../../jobs/constants.ts';
 import { createJobId, hasEnded, type JobRow } from '../../jobs/row/job-row.ts';
 import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
@@ -19,7 +19,7 @@ import { formatAge, formatDistance } from './format.ts';
 import { linkJob } from './jobs/phrases.ts';
 import { found, readSection, type Section } from './section.ts';
 import type { JobSource } from './source.ts';
-import { say } from './text.ts';
+import { code, say, time } from './text.ts';
 
 export interface ScheduleView {
   /** As in `report/nightly`. */
@@ -38,7 +38,12 @@ export interface ScheduleView {
     | undefined;
   /** Whether it skips its runs because that job has not finished. */
   readonly isSkipping: boolean;
+  /** The runs that it has lost recently, with the key of the last one. Submitting a job with that key removes this. */
+  readonly lost: (NonNullable<ScheduleRow['lost']> & { readonly key: string }) | undefined;
 }
+
+/** A lost run has no job that an operator could cancel. So it needs attention only for this time, which covers a long weekend. */
+const lostRunsShownFor = days(4);
 
 /** Takes one query for each job that may have schedules, and one read for each schedule's last job. */
 export function readSchedules(source: JobSource): Promise<Section<readonly ScheduleView[]>> {
@@ -52,7 +57,7 @@ export async function checkSchedules(source: JobSource): Promise<readonly Alert[
   const schedules = await readSchedules(source);
   if (schedules.kind === 'failed') return [reportUnreadable('the schedules', schedules.reason)];
   const now = source.backend.clock.now();
-  return schedules.value.flatMap((schedule): Alert | [] => {
+  const stopped = schedules.value.flatMap((schedule): Alert | [] => {
     const { id, job: name, state, nextTick, lastTick = now, lastJob, isSkipping } = schedule;
     if (state === 'overdue')
       return {
@@ -74,6 +79,27 @@ export async function checkSchedules(source: JobSource): Promise<readonly Alert[
       command: formatCommand(source, 'jobs show', [name, lastJob.key]),
     };
   });
+  return [...stopped, ...schedules.value.flatMap((schedule) => reportLostRuns(source, schedule))];
+}
+
+function reportLostRuns(source: JobSource, { id, job: name, lost }: ScheduleView): Alert | [] {
+  if (lost === undefined) return [];
+  const { first, last, reason, key } = lost;
+  const runs =
+    first === last ? say`run of ${time(last)}` : say`runs from ${time(first)} to ${time(last)}`;
+  const cause = {
+    late: say`The function for schedules was down for longer than ${code('catchUp')}.`,
+    'input-invalid': say`Its ${code('input')} threw an error, or the job's schema refused it.`,
+  }[reason];
+  return {
+    kind: 'schedule',
+    name,
+    happenedAt: lost.skippedAt,
+    title: say`The schedule ${id} has lost its ${runs}`,
+    detail: say`${cause} If the work is still needed, submit it with the key ${code(key)}. Otherwise this is shown for ${formatAge(lostRunsShownFor)}.`,
+    link: { label: 'Open schedules', to: { kind: 'schedules' } },
+    command: formatCommand(source, 'jobs submit', [name, key], { input: 'JSON' }),
+  };
 }
 
 /** If the catalog doesn't list the schedules, their rows do. */
@@ -107,7 +133,8 @@ async function describeSchedule(
   const stateIfStarted = elapsed(nextTick, now) > jobDurations.timerTimeout ? 'overdue' : 'on-time';
   const state = hasStarted ? stateIfStarted : 'new';
   const id = `${job}/${name}`;
-  const view = { id, job, cron, timeZone, nextTick, state, skippedTicks, lastTick } as const;
+  const lost = await findLostRuns({ store, clock }, job, name, row?.lost);
+  const view = { id, job, cron, timeZone, nextTick, state, skippedTicks, lastTick, lost } as const;
   if (row === undefined || lastTick === undefined)
     return { ...view, lastJob: undefined, isSkipping: false };
   const key = formatJobKey(schedule, lastTick);
@@ -115,4 +142,16 @@ async function describeSchedule(
   const last = await readWellFormedJob(store, lastId);
   const isSkipping = last !== undefined && !hasEnded(last) && row.handledUntil > lastTick;
   return { ...view, lastJob: { id: lastId, key, status: last?.status }, isSkipping };
+}
+
+async function findLostRuns(
+  { store, clock }: Pick<JobSource['backend'], 'store' | 'clock'>,
+  job: string,
+  name: string,
+  lost: ScheduleRow['lost'],
+): Promise<ScheduleView['lost']> {
+  if (lost === undefined || elapsed(lost.skippedAt, clock.now()) > lostRunsShownFor)
+    return undefined;
+  const key = formatJobKey({ name }, lost.last);
+  return (await readWellFormedJob(store, createJobId(job, key))) ? undefined : { ...lost, key };
 }

@@ -119,7 +119,7 @@ describe('a deployment', () => {
     await local.clock.advance(hours(2.1));
 
     expect(local.telemetry('job-overdue')).toContainEqual(
-      expect.objectContaining({ job: createJobId('slow', 'child0-0') }),
+      expect.objectContaining({ job: expect.stringMatching(/^parent-/) }),
     );
   });
 });

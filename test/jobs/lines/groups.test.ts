@@ -107,7 +107,7 @@ describe('the jobs of a group', () => {
     await createJobs(local.backend).submit(removed, request('ada', 0));
     await local.jobs.submit(payout, request('ada', 1));
     await local.clock.advance(hours(2.5));
-    expect(local.telemetry('job-overdue')[0]?.job).toBe(createJobId('removed', 'ada-0'));
+    expect(local.telemetry('job-overdue')[0]?.job).toBe(createJobId(payout.name, 'ada-1'));
 
     await local.jobs.cancel(removed, 'ada-0');
     await local.runUntilIdle();

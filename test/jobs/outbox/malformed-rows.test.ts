@@ -25,12 +25,12 @@ describe.each<[Row, string]>([
     expect(listTelemetry(backend, 'row-malformed')).toMatchObject([report(key)]);
   });
 
-  it('is reported by the timer once an hour, and published after its repair', async () => {
+  it('is reported by the timer twice an hour, and published after its repair', async () => {
     const backend = await createEndedJobs('a', 'b');
     const original = backend.storedJob('count', 'a');
     const key = await editJob(backend, 'a', set);
 
-    for (const pause of [minutes(2), minutes(59), minutes(1)]) {
+    for (const pause of [minutes(2), minutes(29), minutes(1)]) {
       advanceTime(backend, pause);
       await runTimer(backend);
     }

@@ -45,6 +45,21 @@ describe('a schedule', () => {
     });
   });
 
+  it('needs attention for a lost run, also after the next one, until somebody submits it', async () => {
+    await using shop = startShop();
+    const { local, source } = shop;
+    const tick = new Date(local.clock.now() + minutes(30)).toISOString();
+    await local.clock.advance(minutes(2));
+    local.faults.outage('timer', hours(2));
+    await local.clock.advance(hours(26));
+
+    expect(listTitles(await checkSchedules(source))).toEqual([
+      `The schedule report/nightly has lost its run of ${tick}`,
+    ]);
+    await local.jobs.submit(report, { key: `nightly/${tick}`, input: {} });
+    expect(await checkSchedules(source)).toEqual([]);
+  });
+
   it('needs attention if it is overdue, unless it was removed from the config', async () => {
     await using shop = startShop();
     await shop.local.clock.advance(minutes(2));

@@ -54,6 +54,7 @@ export async function describeJob(
     sentence: joinSentences(
       say`It ${predicate}${clause}.`,
       describeRemoval(source, job) ??
+        describeRemoval(source, first) ??
         describeAwaitedEvent(source, first) ??
         (first !== job && blocksGroup(first)
           ? say`The group is blocked until you retry or cancel that job.`

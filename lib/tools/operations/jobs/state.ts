@@ -17,7 +17,7 @@ import { formatAge, formatCount, formatDistance } from '../format.ts';
 import type { JobSource } from '../source.ts';
 import { code, listParts, say, type Text, time } from '../text.ts';
 import { listNextWaits } from './actions/skip-wait.ts';
-import { findGroup, linkGroup, linkLimit, nameFailure } from './phrases.ts';
+import { findGroup, linkGroup, linkLimit, nameFailure, nameJob } from './phrases.ts';
 import type { JobSummary } from './views.ts';
 
 export interface State {
@@ -85,20 +85,25 @@ export function describeState(job: JobRow, now: Instant): State {
 /** Replaces the outlook of a job that no worker can run. */
 export function describeRemoval({ catalog }: JobSource, job: JobRow): Text | undefined {
   if (hasEnded(job) || !isRemoved(catalog, job.name)) return undefined;
-  return say`The config no longer has the job ${job.name}, so nothing will run it. Add it again, or cancel this job.`;
+  return say`The config no longer has the job ${job.name}, so nothing will run it. Add it again, or cancel ${nameJob(job)}.`;
 }
 
 /**
- * Says which service a job waits for, since when, and when it gives up. It speaks of the job and not of the service,
+ * Says which service or deployment a job waits for, since when, and when it gives up. It speaks of the job and not of the service,
  * because a row only knows what its own attempts have met: the service may have gone down earlier, and may be back.
  */
 export function describeOutage({ catalog }: JobSource, job: JobRow, subject = 'It') {
   const { unavailableSince: since, failure } = job;
-  if (hasEnded(job) || since === undefined || failure === undefined) return undefined;
+  if (hasEnded(job) || failure === undefined || job.error === undefined) return undefined;
+  if (failure.code === 'newer-code')
+    return say`${subject} began with ${code('codeVersion')} ${String(job.codeVersion)}, and has met older code, as after a rollback. Deploy that version or a later one, or cancel the job.`;
+  if (since === undefined) return undefined;
   const host = findHost(failure);
   const service = host === undefined ? 'a service' : say`the host ${code(host)}`;
   const limit = catalog.jobs.find(({ name }) => name === job.name)?.maxUnavailable;
   const end = limit === undefined ? code('retry.maxUnavailable') : time(addDuration(since, limit));
+  if (failure.code === 'input-invalid')
+    return say`${subject} has an input that the deployed schema refuses. Deploy a schema that accepts it before ${end}, or the job fails.`;
   return say`${subject} has been waiting for ${service} since ${time(since)}. If that is unavailable beyond ${end}, the job uses up its attempts and fails.`;
 }
 

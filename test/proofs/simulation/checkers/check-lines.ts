@@ -155,7 +155,7 @@ function listLineRows({ store }: LocalParts, prefix: string) {
   return store.rawRows(tables.jobs).filter(({ sk }) => String(sk).startsWith(prefix));
 }
 
-/** Describes a line in which jobs wait although no slot is taken. Only the hourly audit would still move it. */
+/** Describes a line in which jobs wait although no slot is taken. Only the timer's audit would still move it. */
 export function findStoppedLine(parts: LocalParts): string | undefined {
   const busyLines = new Set(listLineRows(parts, 'slot#').map(({ pk }) => pk));
   const entry = listLineRows(parts, entryPrefix).find(({ pk }) => !busyLines.has(pk));

@@ -11,6 +11,7 @@ const alertLooks: Readonly<Record<Alert['kind'], Look>> = {
   failed: looks.failed,
   'child-failed': looks.failed,
   retrying: looks.retry,
+  removed: { ...looks.group, tone: 'red' },
   blocked: { ...looks.group, tone: 'red' },
   'dead-letters': { Icon: Inbox, tone: 'amber' },
   waiting: { ...looks.time, tone: 'red' },
