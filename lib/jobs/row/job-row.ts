@@ -182,7 +182,7 @@ export interface JobFields extends JobState {
   readonly errorKey?: string;
   readonly errorAt?: Instant;
   readonly error?: { readonly id: string; readonly expected?: true };
-  /** Set if the job failed outside any step, and has a saved error or timeout. A plain retry is then refused (forget-steps.ts). */
+  /** Set if the job failed because of a saved error or timeout. A plain retry is then refused (forget-steps.ts). */
   readonly replaysFailure?: true;
   /** Steps that ran out of time too often. They throw this error instead of running. The next save removes the field. */
   readonly givenUp?: { readonly steps: readonly string[]; readonly failure: FailureText };
@@ -195,6 +195,12 @@ export interface JobFields extends JobState {
 
   /** Why an operator last retried the job. */
   readonly retryReason?: string;
+  /** For operators: the last retry from a step, with the number of steps and waits that it deleted, and the first ten names. */
+  readonly retriedFrom?: {
+    readonly time: Instant;
+    readonly count: number;
+    readonly names: readonly string[];
+  };
   readonly cancelRequestedAt?: Instant;
   readonly cancelReason?: string;
   readonly erasedAt?: Instant;

@@ -8,6 +8,7 @@
  * So the operator names the first step that must run again, and the job forgets all that has happened since.
  */
 import { fatal } from '../../core/failures/failure.ts';
+import type { FailureText } from '../../core/failures/failure-text.ts';
 import { toStepKey } from '../children/batches.ts';
 import type { JobRow } from '../row/job-row.ts';
 import { findRecord, listRecords, recordField } from './records.ts';
@@ -44,6 +45,18 @@ export function nameCalls(calls: readonly SavedCall[]): readonly string[] {
 
 /** `job.all` and `job.call` create their children in a step of their own, which has this name. */
 export const nameStartStep = (name: string): string => `${name} (start)`;
+
+/**
+ * Whether a job that fails outside any step needs a retry from a step.
+ *
+ * It does after a caught error, because its code may have undone earlier steps. But a timeout is routine, as before a
+ * reminder. It counts only if the code has given up on purpose, and not if a bug has failed the job later.
+ */
+export function needsRetryFromStep(job: JobRow, { expected }: FailureText): boolean {
+  return listSavedCalls(job).some(
+    ({ kind, hasFailed }) => hasFailed && (kind === 'step' || expected),
+  );
+}
 
 /** @throws Failure `retry-needs-step` if a plain retry would only replay a saved error or timeout */
 export function requireNewOutcome(job: JobRow): void {

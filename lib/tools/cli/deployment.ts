@@ -6,6 +6,7 @@ import { overrideBackend } from '../../core/ports/backend.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { readDeployedCatalog } from '../../plan/deployed-catalog.ts';
 import { requireRegion } from '../doctor/access-errors.ts';
+import { formatLogsUrl } from '../operations/aws/logs-url.ts';
 import { SqsQueueAdmin } from '../operations/aws/queue-admin.ts';
 import { formatCount } from '../operations/format.ts';
 import { MeteredStore } from '../operations/metered-store.ts';
@@ -101,6 +102,7 @@ async function readAlarms(construct: string) {
 async function createSource(env: Shell['env'], options: DeploymentOptions): Promise<Source> {
   const backend = onAws({ observe: () => {} });
   const flags = ['stack', 'region', 'endpoint'] as const;
+  const location = { region: await requireRegion(), stack: options.stack };
   return {
     kind: 'deployment',
     // Without a stack, the bucket is the one resource that stands for the whole deployment.
@@ -109,6 +111,7 @@ async function createSource(env: Shell['env'], options: DeploymentOptions): Prom
     queues: new SqsQueueAdmin(),
     catalog: await readDeployedCatalog(backend, env),
     commandOptions: flags.flatMap((flag) => (options[flag] ? [`--${flag}`, options[flag]] : [])),
+    formatLogsUrl: env['AWS_ENDPOINT_URL'] ? undefined : (queue) => formatLogsUrl(queue, location),
   };
 }
 

@@ -19,6 +19,8 @@ export interface Source {
   readonly checks?: JobChecks | undefined;
   /** @default PostgreSQL is not read, because the project has none, or its config is not loaded */
   readonly database?: Database | undefined;
+  /** Returns the address of the logs of a job's queue. @default they are not in CloudWatch */
+  readonly formatLogsUrl?: ((queue: string) => string) | undefined;
   /** @default there are no alarms, or their names are unknown */
   readonly readAlarms?: (() => Promise<readonly FiringAlarm[]>) | undefined;
 }

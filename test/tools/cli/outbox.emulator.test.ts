@@ -168,7 +168,11 @@ describe('lanekeeper outbox replay', () => {
 
     expect(misspelled).toMatchObject({ code: 2, stdout: '' });
     expect(misspelled.stderr).toContain('there is no consumer named "mial". Use one of mail');
-    expect(known).toEqual({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n', stderr: '' });
+    expect(known).toEqual({
+      code: 0,
+      stdout: 'sent 1 of 1 event from 1 job\n',
+      stderr: expect.stringMatching(/^Consumers skip .*\n$/),
+    });
   });
 
   it.each([

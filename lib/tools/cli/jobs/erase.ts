@@ -1,5 +1,10 @@
+import type { JobId } from '../../../core/ids.ts';
+import type { Store } from '../../../core/ports/store.ts';
+import { readBatches } from '../../../jobs/children/batches.ts';
 import { previewChange } from '../../../jobs/client/operator-actions.ts';
 import { type EraseResult, eraseJob } from '../../../jobs/maintenance/erase.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { listRecords } from '../../../jobs/steps/records.ts';
 import { formatCount } from '../../operations/format.ts';
 import { defineCommand } from '../command.ts';
 import { actionOptions, connect } from '../deployment.ts';
@@ -20,14 +25,22 @@ in backups (35 days), and in whatever your consumers have saved.`,
     const { reason, 'dry-run': dryRun } = options;
     if (!reason) throw usageError("--reason TEXT is required, because this change can't be undone");
     const { source, printResult } = await connect(shell, options);
-    const { id, name, key } = await findJob(source, args);
+    const job = await findJob(source, args);
+    const { id, name, key } = job;
+    const started = await readStartedJobs(source.backend.store, job);
     if (dryRun) {
       const { kind } = await previewChange(source.backend, id, { kind: 'erase', reason });
       const effect = kind === 'changed' ? 'would be erased' : 'is already erased';
-      printResult({ name, key, kind, dryRun }, [`${name} ${key} ${effect}`]);
+      printResult({ name, key, kind, ...started, dryRun }, [
+        `${name} ${key} ${effect}`,
+        ...formatStartedJobs(started),
+      ]);
     } else {
       const result = await eraseJob(source.backend, id, { reason });
-      printResult({ name, key, ...result, dryRun }, [`${name} ${key}: ${describeErasure(result)}`]);
+      printResult({ name, key, ...result, ...started, dryRun }, [
+        `${name} ${key}: ${describeErasure(result)}`,
+        ...formatStartedJobs(started),
+      ]);
     }
     return 'succeeded';
   },
@@ -40,4 +53,37 @@ export function describeErasure(result: EraseResult): string {
   const rest =
     left > 0 ? ` The next cleanup deletes the remaining ${formatCount(left, 'file')}.` : '';
   return `The job ${kind === 'changed' ? 'is' : 'was already'} erased. ${deleted}${rest}`;
+}
+
+/** These may have copies of the job's data in their inputs. */
+interface StartedJobs {
+  readonly children: readonly JobId[];
+  /** The number of jobs from `job.submit`, whose ids are not stored. */
+  readonly submitted: number;
+}
+
+const maxPrintedChildren = 20;
+
+async function readStartedJobs(store: Store, job: JobRow): Promise<StartedJobs> {
+  const children: JobId[] = [];
+  let submitted = 0;
+  for (const [step, { isAwaited, count }] of listRecords(job, 'children')) {
+    if (!isAwaited) submitted += count;
+    else
+      for await (const batch of readBatches(store, job, step))
+        children.push(...batch.children.map(({ id }) => id));
+  }
+  return { children, submitted };
+}
+
+function formatStartedJobs({ children, submitted }: StartedJobs): readonly string[] {
+  const lines = [
+    children.length > 0 &&
+      `This doesn't erase its ${formatCount(children.length, 'child', 'children')}. Run this command with each id:`,
+    ...children.slice(0, maxPrintedChildren).map((id) => `  ${id}`),
+    children.length > maxPrintedChildren && '  … and more. --json lists them all.',
+    submitted > 0 &&
+      `This doesn't erase the ${formatCount(submitted, 'job')} that it has submitted. Your code says which keys to erase.`,
+  ];
+  return lines.filter((line) => line !== false);
 }

@@ -158,6 +158,7 @@ function formatFields(report: Report): readonly string[] {
     position: position && `${position} among the jobs that wait for its ${job.reason}`,
     id: job.id,
     parent,
+    logs: report.logsUrl,
     ...Object.fromEntries(facts.map(({ name, value }) => [name.toLowerCase(), formatText(value)])),
     ...(data && formatData(data)),
   };

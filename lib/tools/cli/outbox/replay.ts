@@ -50,9 +50,16 @@ The exit code is 1 if the topic didn't accept all events, or if a job could not 
       { for: consumers, as: options.as, rate, dryRun },
     );
     deployment.printResult({ ...report, dryRun }, formatReplay(report, dryRun));
+    if (report.events > 0) deployment.log(describeSkipping(options.as));
     return report.unsent.length + report.unreadable === 0 ? 'succeeded' : 'failed';
   },
 });
+
+function describeSkipping(label: string | undefined): string {
+  if (label !== undefined)
+    return `Consumers skip the events that they have already processed with --as ${label}.`;
+  return 'Consumers skip the events that they have already processed in the last 36 days. To repeat those, use --for CONSUMER with --as LABEL.';
+}
 
 /** With a misspelled name, all consumers would skip the replay. */
 function checkConsumers({ source, log }: Deployment, names: readonly string[]): void {

@@ -49,6 +49,7 @@ export async function describeJob(
   const now = clock.now();
   const { predicate, outlook } = describeState(job, now);
   const clause = job.reason === 'children' ? describeOpenChildren(children, job) : ahead.clause;
+  const queue = source.catalog.queues.find(({ jobs }) => jobs.includes(job.name));
   return {
     job: summarizeJob(job, now),
     sentence: joinSentences(
@@ -66,6 +67,7 @@ export async function describeJob(
     parent: job.parent?.id,
     limit: findLimit(job),
     facts: listFacts(job, now),
+    logsUrl: source.formatLogsUrl?.(queue?.name ?? job.name),
     waterfall: buildWaterfall(job, now),
     children,
     changes: listChanges(job),

@@ -43,8 +43,18 @@ export function listChanges(job: JobRow): readonly JobChange[] {
     ...lostAttempts,
     ...note('Cancel requested', job.cancelRequestedAt),
     ...events,
+    ...listRetryFromStep(job),
     ...note('Erased', job.erasedAt),
   ].sort((a, b) => a.time - b.time);
+}
+
+/** The steps show only their latest run. Without this, a card that was charged, refunded and charged would show one charge. */
+function listRetryFromStep({ retriedFrom }: JobRow): readonly JobChange[] {
+  if (retriedFrom === undefined) return [];
+  const { time, count, names } = retriedFrom;
+  const more = count > names.length ? ` and ${count - names.length} more` : '';
+  const detail = `which forgot the earlier run of ${names.join(', ')}${more}`;
+  return [{ time, title: 'Retried from a step', detail }];
 }
 
 /** Reads the writes that DynamoDB refused because their attempt no longer owned the job. */

@@ -85,6 +85,8 @@ export interface JobDetails {
   /** Its counters, its lease, its file and the like. */
   readonly facts: readonly Fact[];
   /** Oldest first. */
+  /** The logs of its function, in CloudWatch. */
+  readonly logsUrl: string | undefined;
   readonly waterfall: readonly Span[];
   /** One item for each `job.all` or `job.call`. */
   readonly children: readonly ChildrenView[];
@@ -247,6 +249,4 @@ export interface JobTotals {
   readonly waitingSince: Instant | undefined;
   /** The unexpected failures that nobody has retried, cancelled or erased. */
   readonly failed: Section<number>;
-  /** The expected failures of the last 24 hours, such as declined cards. */
-  readonly expected: Section<number>;
 }

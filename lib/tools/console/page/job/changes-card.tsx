@@ -21,7 +21,7 @@ const columns: readonly Column<JobChange>[] = [
 ];
 
 export function ChangesCard({ details }: { details: JobDetails }) {
-  const { job, parent, limit, changes, refusedWrites } = details;
+  const { job, parent, limit, logsUrl, changes, refusedWrites } = details;
   const refused = listItems(refusedWrites);
   const rows = [...changes, ...refused].sort((a, b) => a.time - b.time);
   return (
@@ -35,6 +35,11 @@ export function ChangesCard({ details }: { details: JobDetails }) {
         {parent && <a href={toAddress({ kind: 'job', id: parent })}>Open its parent</a>}
         {job.group && <a href={toAddress({ kind: 'group', ...job.group })}>Open its group</a>}
         {limit && <a href={toAddress({ kind: 'limit', ...limit })}>Open its limit</a>}
+        {logsUrl && (
+          <a href={logsUrl} target="_blank" rel="noreferrer">
+            Open its logs
+          </a>
+        )}
         <CopyButton text={job.id} label="Copy its ID" />
       </footer>
     </Card>
