@@ -171,21 +171,25 @@ export function generateNotifiedFailure(pick: Picker): Workload {
     behaviour: 'approval-after-bug',
   } as const;
   const common = { job: submit.job, key: 'a', wait: seconds(5) };
-  const pickRepair = () =>
-    pick.oneOf<Action>([
-      { kind: 'retry', ...common },
-      { kind: 'retry-from', from: 'reserve', ...common },
-      { kind: 'cancel', force: false, ...common },
-      { kind: 'erase', ...common },
-      { kind: 'erase', ...common },
-    ]);
-  const first: Action = pick.boolean(0.5)
-    ? approve(submit, '1', minutes(1))
-    : { kind: 'idle', wait: minutes(1) };
-  const kind = pick.oneOf(['slow', 'slow', 'arriveLate', 'arriveTwice']);
+  // These two replace the whole row.
+  const replacements: Action[] = [
+    { kind: 'retry-from', from: 'reserve', ...common },
+    { kind: 'erase', ...common },
+  ];
+  const updates: Action[] = [
+    { kind: 'retry', ...common },
+    { kind: 'cancel', force: false, ...common },
+  ];
+  const kind = pick.boolean(0.8) ? 'slow' : 'arriveTwice';
   return {
-    actions: [submit, first, pickRepair(), approve(submit, '2', minutes(1)), pickRepair()],
-    faults: [{ kind, point: 'commit', start: seconds(659), delay: seconds(20) }],
+    actions: [
+      submit,
+      pick.oneOf(pick.boolean(0.7) ? replacements : updates),
+      approve(submit, '1', minutes(1)),
+      pick.oneOf([...replacements, ...updates]),
+      approve(submit, '2'),
+    ],
+    faults: [{ kind, point: 'commit', start: seconds(599), delay: seconds(20) }],
   };
 }
 
