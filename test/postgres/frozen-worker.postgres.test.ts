@@ -32,7 +32,9 @@ describe('a worker that is frozen inside postgres.step while its job is retried'
       run: (job) =>
         postgres.step(job, 'book', async (tx) => {
           await writeEffect(tx, `${job.generation} before`);
-          await job.writeFile('a.txt', 'a', { contentType: 'text/plain' }).catch(() => {});
+          // The first worker freezes in this upload.
+          if (job.generation === 1)
+            await job.writeFile('a.txt', 'a', { contentType: 'text/plain' }).catch(() => {});
           await writeEffect(tx, `${job.generation} after`).finally(() => {
             ends.push(`generation ${job.generation}`);
           });
