@@ -1,5 +1,4 @@
 import { pbkdf2 } from 'node:crypto';
-import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { startLocal } from '../../lib/local/index.ts';
@@ -9,14 +8,18 @@ import { stepsJob } from '../jobs/steps/helpers.ts';
 const stall = (duration: number) =>
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, duration);
 
-it.each([0, 300])(
-  'keeps the local clock still while a job computes in the thread pool, after a stall of %i ms',
-  async (stallTime) => {
+it.each([
+  { machine: 'idle', rounds: 1, iterations: 2_000_000, stallTime: 0 },
+  { machine: 'loaded', rounds: 6, iterations: 50_000, stallTime: 200 },
+])(
+  'keeps the local clock still while a job computes in the thread pool, if the machine is $machine',
+  async ({ rounds, iterations, stallTime }) => {
     const job = stepsJob(async () => {
       const start = local.clock.now();
-      await setTimeout(20);
-      stall(stallTime);
-      await promisify(pbkdf2)('secret', 'salt', 1_000_000, 32, 'sha512');
+      for (let round = 0; round < rounds; round++) {
+        stall(stallTime);
+        await promisify(pbkdf2)('secret', 'salt', iterations, 32, 'sha512');
+      }
       return local.clock.now() - start;
     });
     await using local = await startLocal({ jobs: [job] });
