@@ -66,7 +66,7 @@ export const containerMutants: Mutants = {
   'container-continues-failed-group': [
     {
       file: runGroup,
-      find: 'returnWaiting(add(delay, durations.followerDelay));',
+      find: ', ...waiting.splice(0)',
       replace: '',
     },
   ],

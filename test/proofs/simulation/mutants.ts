@@ -103,8 +103,8 @@ export const mutants: Mutants = {
   'outage-counts-as-failure': [
     {
       file: 'lib/jobs/attempt/ending/end-attempt.ts',
-      find: "cause: 'outage', failure",
-      replace: "cause: 'failure', failure",
+      find: "cause: 'outage', failure };",
+      replace: "cause: 'failure', failure };",
     },
   ],
 
