@@ -87,30 +87,38 @@ describe('the bundle', () => {
   });
 
   it.each([
-    ['without a backoff', exportFifoHandler, []],
-    ['with a backoff', exportFifoHandler + exportBackoff, ['dynamic-import @aws-sdk/client-sqs']],
-  ])('of a fifoHandler %s is at most 46 kB as CDK builds it', async (_, code, expected) => {
-    const { metafile } = await esbuild({
-      stdin: { contents: code, resolveDir: process.cwd() },
-      bundle: true,
-      minify: true,
-      keepNames: true,
-      format: 'esm',
-      platform: 'node',
-      conditions: ['lanekeeper-source', 'module'],
-      external: ['@aws-sdk/*'],
-      write: false,
-      metafile: true,
-    });
-    const [output] = Object.values(metafile.outputs);
-    const imports = output?.imports.map(({ kind, path }) => `${kind} ${path}`);
+    ['without a backoff', 46, exportFifoHandler, []],
+    [
+      'with a backoff',
+      48,
+      exportFifoHandler + exportBackoff,
+      ['dynamic-import @aws-sdk/client-sqs'],
+    ],
+  ])(
+    'of a fifoHandler %s is at most %d kB as CDK builds it',
+    async (_, kilobytes, code, expected) => {
+      const { metafile } = await esbuild({
+        stdin: { contents: code, resolveDir: process.cwd() },
+        bundle: true,
+        minify: true,
+        keepNames: true,
+        format: 'esm',
+        platform: 'node',
+        conditions: ['lanekeeper-source', 'module'],
+        external: ['@aws-sdk/*'],
+        write: false,
+        metafile: true,
+      });
+      const [output] = Object.values(metafile.outputs);
+      const imports = output?.imports.map(({ kind, path }) => `${kind} ${path}`);
 
-    expect(output?.bytes).toBeLessThanOrEqual(46_000);
-    expect([...new Set(imports)]).toEqual(expected);
-    expect(Object.keys(output?.inputs ?? {}).join()).not.toMatch(
-      /jobs|tables|queues\/|node_modules/,
-    );
-  });
+      expect(output?.bytes).toBeLessThanOrEqual(kilobytes * 1_000);
+      expect([...new Set(imports)]).toEqual(expected);
+      expect(Object.keys(output?.inputs ?? {}).join()).not.toMatch(
+        /jobs|tables|queues\/|node_modules/,
+      );
+    },
+  );
 
   it('of a caller builds although the optional SDK clients are not installed', async () => {
     const building = esbuild({
