@@ -78,20 +78,22 @@ describe('"Retries and dead letters"', () => {
     expect(local.queue.deadLetters()).toMatchObject([{ code }]);
   });
 
-  it('gives up on a server that hangs, if the request has no timeout of its own', async () => {
+  it('gives up after an hour on a server that hangs, if the request has no timeout of its own', async () => {
     const requests = fakeServer(
       ...repeat(
         hang(() => local),
-        4,
+        100,
       ),
     );
     const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
     await using local = await startQueue('orders.ts', orders, edit);
 
-    await local.runUntilIdle();
+    await local.clock.advance(minutes(60));
+    expect(local.queue.deadLetters()).toEqual([]);
+    await local.clock.advance(minutes(15));
 
-    expect(requests.map(({ id }) => id)).toEqual([...repeat('first', 4), 'second']);
-    expect(local.queue.deadLetters()).toHaveLength(1);
+    expect(requests.map(({ id }) => id).join(' ')).toMatch(/^(first )+second( second)*$/);
+    expect(local.queue.deadLetters()).toMatchObject([{ code: 'timed-out' }]);
   });
 
   it('blocks a group, and sends it in order once the server accepts it', async () => {

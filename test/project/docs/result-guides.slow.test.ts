@@ -8,7 +8,7 @@ import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/
 import { loadExample } from './examples.ts';
 
 const loadService = (edit = (code: string) => code) =>
-  loadExample<{ render: Job; edits: Queue }>('render.ts', { edit });
+  loadExample<{ render: Job; edits: Queue }>('documents.ts', { edit });
 
 const createEdit = (version: number) => ({ id: 'memo', version, text: `text ${version}` });
 
