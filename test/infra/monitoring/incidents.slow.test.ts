@@ -25,7 +25,7 @@ import { createLanekeeper, memoize, toTemplate } from '../stacks.ts';
 interface Expectation {
   /** The alarms that must fire, and within how many minutes. No other one may fire. */
   readonly alarms: Readonly<Record<string, number>>;
-  /** The first thing that the overview and `lanekeeper status` say. */
+  /** What the overview and `lanekeeper status` say first, with a line for each alert. */
   readonly says: RegExp;
 }
 
@@ -85,7 +85,7 @@ const expectations: Readonly<Record<keyof typeof incidents, Expectation>> = {
   },
   'a function cannot start': {
     alarms: { 'invoice/Failing': 5, 'invoice/Waiting': 17 },
-    says: /invoice\/Failing is firing.* the function invoice probably crashes or can't start/,
+    says: /^\d+ invoice jobs are overdue.* can't start.*\n.*invoice\/Failing is firing.* the function invoice probably crashes or can't start/,
   },
 };
 
@@ -123,7 +123,7 @@ describe('the alarms of a shop', { timeout: 120_000 }, () => {
       for (const { name, minute } of pages.flat())
         expect(minute, name).toBeLessThanOrEqual(Number(limits[name]));
       expect(listUnfinishedWork(shop)).toEqual([]);
-      expect(during[0]).toMatch(says);
+      expect(during.join('\n')).toMatch(says);
       expect(await readAlerts(shop, [])).toEqual([]);
     },
   );
