@@ -95,7 +95,7 @@ function formatTotals({ jobs, queues }: Overview, now: Instant) {
     retrying: formatTotal(retrying),
     waiting: formatTotal(waiting),
     'longest wait': waitingSince && formatAge(elapsed(waitingSince, now)),
-    failed: formatTotal(failed),
+    'failed unexpectedly': formatTotal(failed),
   }));
   const queueRows = queues.map(({ name, messages, failing, deadLetters }) => ({
     queue: name,

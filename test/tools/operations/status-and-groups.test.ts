@@ -74,7 +74,7 @@ describe('lanekeeper status', () => {
   it('does not count an expected failure among the failed jobs', async () => {
     const { lanekeeper } = await blockGroups();
 
-    expect((await lanekeeper('status')).stdout).toMatch(/FAILED\npayout .* 0\n/);
+    expect((await lanekeeper('status')).stdout).toMatch(/FAILED UNEXPECTEDLY\npayout .* 0\n/);
   });
 
   it('adds the errors and groups of one name, and lists the names for an unknown one', async () => {

@@ -54,7 +54,11 @@ const jobColumns: readonly Column<JobTotals>[] = [
     class: 'number wide',
     render: ({ waitingSince: time }) => (time === undefined ? '–' : <Time time={time} as="age" />),
   },
-  { title: 'Failed', class: 'number', render: (job) => <Count section={job.failed} tone="red" /> },
+  {
+    title: 'Failed unexpectedly',
+    class: 'number',
+    render: (job) => <Count section={job.failed} tone="red" />,
+  },
 ];
 
 const queueColumns: readonly Column<QueueTotals>[] = [
