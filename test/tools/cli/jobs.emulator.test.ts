@@ -204,7 +204,17 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
       'count erase: The job is erased. Deleted 2 files and 1 related row.\n',
     );
     expect(parseJsonLines(second.stdout)).toEqual([
-      { name: 'count', key: 'erase', kind: 'already', objects: 1, left: 0, rows: 0, dryRun: false },
+      {
+        name: 'count',
+        key: 'erase',
+        kind: 'already',
+        objects: 1,
+        left: 0,
+        rows: 0,
+        children: [],
+        submitted: 0,
+        dryRun: false,
+      },
     ]);
     for (const prefix of [`inputs/${id}/`, `results/${id}/`])
       expect(await Readable.from(backend.bucket.list(prefix)).toArray()).toEqual([]);
