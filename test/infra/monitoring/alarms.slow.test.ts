@@ -48,16 +48,16 @@ describe('the alarms of a Lanekeeper', () => {
     const render = 'JobrenderMessagesQueue';
 
     expect(describeAlarms(mixedStack().template)).toEqual({
-      'slow/Failing': `FILL(faults(slow) + ${errors('Jobslow')}, 0) >= 1 in 1 of 3 × 900 s`,
+      'slow/Failing': `FILL(faults(slow) + ${errors('Jobslow')}, 0) >= 1 in 2700 s`,
       'slow/Waiting': `${age('JobslowMessagesQueue')} >= 2100 in 300 s`,
-      'render/Failing': 'FILL(faults(render), 0) >= 1 in 1 of 3 × 900 s',
+      'render/Failing': 'FILL(faults(render), 0) >= 1 in 2700 s',
       'render/Waiting': `IF(ApproximateNumberOfMessagesNotVisible(${render}) > 0, ${age(render)} - 21600, ${age(render)}) >= 900 in 300 s`,
-      'small/Failing': `FILL(faults(small) + ${errors('Jobsmall')}, 0) >= 1 in 1 of 3 × 900 s`,
+      'small/Failing': `FILL(faults(small) + ${errors('Jobsmall')}, 0) >= 1 in 2700 s`,
       'small/Waiting': `${age('JobsmallMessagesQueue')} >= 900 in 300 s`,
-      'greet/Failing': 'FILL(faults(greet), 0) >= 1 in 1 of 3 × 900 s',
-      'pay/Failing': 'FILL(faults(pay), 0) >= 1 in 1 of 3 × 900 s',
+      'greet/Failing': 'FILL(faults(greet), 0) >= 1 in 2700 s',
+      'pay/Failing': 'FILL(faults(pay), 0) >= 1 in 2700 s',
       'pay/Blocked': 'blocked(pay) >= 1 in 1 of 4 × 300 s',
-      'orders/Failing': `FILL(faults(orders) + ${errors('Queueorders')}, 0) >= 1 in 1 of 3 × 900 s`,
+      'orders/Failing': `FILL(faults(orders) + ${errors('Queueorders')}, 0) >= 1 in 2700 s`,
       'orders/Waiting': `${age('own.fifo')} >= 900 in 300 s`,
       'orders/Blocked': 'blocked(orders) >= 1 in 1 of 4 × 300 s',
       'orders/DeadLetters': 'ApproximateNumberOfMessagesVisible(dead.fifo) >= 1 in 300 s',
@@ -90,7 +90,7 @@ describe('the alarms of a Lanekeeper', () => {
 describe('the alarms of a QueueFunction', () => {
   it('need no metric of its handler', () => {
     expect(describeAlarms(workerStack().template)).toEqual({
-      Failing: `FILL(${errors('OrdersWorker')}, 0) >= 1 in 1 of 3 × 900 s`,
+      Failing: `FILL(${errors('OrdersWorker')}, 0) >= 1 in 2700 s`,
       Waiting: `${age('OrdersWorkerMessagesQueue')} >= 900 in 300 s`,
       DeadLetters:
         'ApproximateNumberOfMessagesVisible(OrdersWorkerMessagesDeadLetters) >= 1 in 300 s',
