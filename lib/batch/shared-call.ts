@@ -2,7 +2,7 @@
 // by itself, and expects an outcome for each. A shared call connects the two:
 // 1. The first message that starts parses all messages, and calls `handleBatch` with them.
 // 2. Messages that start meanwhile wait for that call.
-// 3. Each message takes its own result. If there is none for it, its handler calls `handleBatch` with it alone.
+// 3. Each message takes its own result. One that has none, for example because the call threw, is then run alone.
 
 import { splitIntoChunks } from '../core/cursor.ts';
 import { hasTimeLeft, type MessageContext } from '../core/invocation/handler-context.ts';
@@ -21,8 +21,8 @@ interface SharedCallSettings<Raw, Parsed> {
   /** If it throws, as for an invalid body, or returns `undefined`, as for a duplicate, the record is left out. */
   parse(record: Raw): Promise<Parsed | undefined>;
   /**
-   * Can leave out further records, such as those that would overtake an invalid one. So it sees every record, in order,
-   * also those without a message.
+   * Returns false to leave a record out, for example because it would overtake an invalid one. It is called for every
+   * record in order, with `undefined` as the message of one that `parse` has left out.
    */
   mayJoin(record: Raw, message: Parsed | undefined): boolean;
   handleBatch(messages: Parsed[], context: MessageContext): Promise<unknown>;

@@ -200,7 +200,7 @@ export function findUnpromoted(
 
 const keysInText = /results\/[\w-]+\/\w{26}\/\d{10}\/\w+\/[\w.-]+/g;
 
-/** Lists the strings and field names at any depth. A loop over a set also visits what it adds, and ends in a cycle. */
+/** Lists the strings and field names at any depth. The loop also visits what it adds to the set, but only once, so a cycle does no harm. */
 function listTexts(value: unknown): readonly string[] {
   const parts = new Set([value]);
   for (const part of parts) {

@@ -7,7 +7,7 @@ import { durations } from './resources.ts';
 export interface FunctionSettings {
   /**
    * The longest that one attempt may run: from 3 seconds to 30 minutes on Lambda, and up to 11 hours in a container.
-   * It is also the timeout of the Lambda function, where the abort signal fires 2 seconds earlier.
+   * It is also the timeout of the Lambda function, where the abort signal fires up to 2 seconds earlier.
    *
    * @default minutes(1)
    */

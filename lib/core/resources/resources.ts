@@ -141,7 +141,7 @@ export const durations = {
   clockSkew: seconds(2),
   /** How long the user's code may take to stop after its abort signal has fired. */
   gracePeriod: seconds(1),
-  /** The time that a handler reserves before its deadline: enough for one AWS call with a retry. */
+  /** The most that a handler reserves before its deadline by default: enough for one AWS call with a retry. */
   margin: seconds(2),
   /** How long before the deadline middy ends an invocation (`timeoutEarlyInMillis` of @middy/core). */
   middyEarlyTimeout: milliseconds(5),

@@ -57,7 +57,7 @@ export class AttemptState implements InvocationScope {
   readonly partialReads = new PartialReads();
   /** The steps that have begun, and have neither a value nor a final error. */
   readonly unfinishedSteps = new Set<string>();
-  /** The keys of uploaded texts that link to another candidate, such as a page with an image, and that one's name. */
+  /** Maps the key of an uploaded text, such as a page, to the name of another candidate that it links to. */
   readonly linkedFiles = new Map<string, string>();
   /** The last step with a final error. Once the code has caught that and goes on, the step is saved. */
   failedStep: string | undefined;

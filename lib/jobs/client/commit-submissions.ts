@@ -7,6 +7,9 @@
  * 3. We send the update and B, and they commit.
  *
  * So new jobs need no read, and each existing job costs one refused transaction.
+ *
+ * If A waits for its group, step 3 also checks that A has its *entry*, the row that holds its place in the group's line.
+ * `buildEntryChecks` shows why.
  */
 
 import { outageError } from '../../core/ports/commit.ts';
@@ -61,7 +64,7 @@ export async function commitWithSubmissions<Result extends CommitResult>(
   }
 }
 
-/** Sends the writes with the checks after them, and tries again while it is a check that DynamoDB refuses. */
+/** Sends the writes with the checks after them, and tries again if DynamoDB refuses a check. */
 async function sendWithChecks<Result extends CommitResult>(
   writes: readonly Write[],
   checks: EntryChecks,
@@ -84,7 +87,10 @@ async function sendWithChecks<Result extends CommitResult>(
   );
 }
 
-/** If a check was refused because its job has changed, builds it from the new row. Returns whether the job needs none now. */
+/**
+ * If a job's row has changed, builds its checks again from the new row. If only its entry was missing, they stay the same.
+ * Returns whether the job has left its line, and so needs no more checks.
+ */
 function renewChecks(checks: EntryChecks, refused: Write, row: Row | undefined): boolean {
   const { pk, sk } = refused.key;
   if (sk !== 'job') return false;
@@ -94,7 +100,7 @@ function renewChecks(checks: EntryChecks, refused: Write, row: Row | undefined):
 }
 
 /**
- * Returns the checks that an existing job that waits for its group really has its entry in that line. DynamoDB makes
+ * Returns two checks for a job that waits for its group: its row is unchanged, and its entry exists. DynamoDB makes
  * the writes of a transaction visible one by one, so without these checks:
  * 1. Job A is submitted. Its row is visible, but its entry not yet.
  * 2. A second caller submits A again, is told that it exists, and goes on to submit B.

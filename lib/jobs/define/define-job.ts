@@ -156,8 +156,8 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
   readonly retention?: Duration;
   /**
    * How often `run` may throw an error or run too long, and the delays between attempts. The count starts from zero again
-   * after each saved step or wait. `job.retryLater(…)` doesn't count, nor does running out of time after other jobs have
-   * used up the invocation.
+   * after each saved step or wait. `job.retryLater(…)` doesn't count, nor does running out of time in the first hour, or
+   * after other jobs have used up the invocation.
    *
    * Crashes and interruptions are counted separately. The job also fails after 5 crashes that span more than an hour,
    * and when `run` has stopped at its abort signal 100 times.

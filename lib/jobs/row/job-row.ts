@@ -182,7 +182,7 @@ export interface JobFields extends JobState {
   readonly errorKey?: string;
   readonly errorAt?: Instant;
   readonly error?: { readonly id: string; readonly expected?: true };
-  /** Set if the job failed because of a saved error or timeout. A plain retry is then refused (forget-steps.ts). */
+  /** Set if the job failed after it had caught a step's error, or gave up after a wait's timeout. A plain retry is then refused (forget-steps.ts). */
   readonly replaysFailure?: true;
   /** Steps that ran out of time too often. They throw this error instead of running. The next save removes the field. */
   readonly givenUp?: { readonly steps: readonly string[]; readonly failure: FailureText };

@@ -44,8 +44,10 @@ export class FailedSteps {
   }
 
   /**
-   * Throws the first error if the code has returned without awaiting any failed step. One is enough: code that starts
-   * two steps and awaits them in turn jumps to its `catch` at the first error, and never reaches the second `await`.
+   * Call this when the code has returned. It throws the first error if the code has awaited none of the failed steps.
+   *
+   * We can't ask that it awaits all of them. Code that starts two steps and awaits them in turn jumps to its `catch` at
+   * the first error, and never reaches the second `await`.
    */
   throwIfNoneAwaited(): void {
     const [first] = this.#unsaved;

@@ -49,7 +49,7 @@ export const nameStartStep = (name: string): string => `${name} (start)`;
 /**
  * Whether a job that fails outside any step needs a retry from a step.
  *
- * It does after a caught error, because its code may have undone earlier steps. But a timeout is routine, as before a
+ * It does after a caught error, because its code may have undone earlier steps. But a wait's timeout is routine, as before a
  * reminder. It counts only if the code has given up on purpose, and not if a bug has failed the job later.
  */
 export function needsRetryFromStep(job: JobRow, { expected }: FailureText): boolean {

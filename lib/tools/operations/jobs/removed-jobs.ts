@@ -1,4 +1,5 @@
-// A rollback can remove a job from the config while one of its runs has a turn or a slot, or is a child. That run never ends.
+// A rollback can remove a job from the config while a job of that name holds a turn or a slot, or is a child.
+// Nothing will run that job, so those behind it wait for ever.
 
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';

@@ -84,9 +84,9 @@ export interface JobDetails {
   readonly limit: LineName | undefined;
   /** Its counters, its lease, its file and the like. */
   readonly facts: readonly Fact[];
-  /** Oldest first. */
   /** The logs of its function, in CloudWatch. */
   readonly logsUrl: string | undefined;
+  /** Oldest first. */
   readonly waterfall: readonly Span[];
   /** One item for each `job.all` or `job.call`. */
   readonly children: readonly ChildrenView[];
