@@ -26,21 +26,23 @@ type JobUsage = readonly [
 ];
 
 /**
- * What one job uses in all functions, with the indexes of its table. The job works for 200 ms with 512 MiB.
+ * What one job uses in all functions, with the indexes of its table. The job works for 200 ms with 512 MiB,
+ * in an invocation of its own.
  *
  * The units were counted with the real handlers in simulated time. A request took 5 to 15 ms there, and transactions
  * could conflict. Nothing recounts them, so update them when the engine's requests change.
  */
 export const jobUsage: readonly JobUsage[] = [
-  ['is plain', 9, 2, 3, 3, 0.13],
-  ['has a consumer', 10, 3, 5, 4, 0.14],
-  ['has an input of 4 KB', 25, 4, 3, 3, 0.13],
-  ['is in an idle group', 14.8, 5.3, 3.1, 2.9, 0.15],
-  ['is in a busy group', 25.1, 11.5, 3, 3, 0.16],
-  ['has a limit with free slots', 14.6, 5.4, 3, 3.1, 0.15],
-  ['has a busy limit of 5', 27.1, 12.1, 3.1, 2.2, 0.16],
-  ['has a busy rate of 10 a second', 29.7, 25.5, 3.8, 2.9, 0.77],
-  ['has three small steps', 14, 2, 3, 3, 0.15],
-  ['waits once, for two minutes', 17.1, 4.1, 8.4, 6, 0.28],
-  ['has five small steps and a wait', 30.2, 3.8, 8.5, 5.8, 0.32],
+  ['is plain', 9, 1.9, 3, 2.9, 0.13],
+  ['has a consumer', 10, 2.9, 5, 3.9, 0.14],
+  ['has an input of 4 KB', 25, 3.9, 3, 2.9, 0.13],
+  ['is in an idle group', 14.9, 5.3, 3.1, 2.9, 0.15],
+  ['is in a busy group', 25.3, 12.1, 3, 3.1, 0.16],
+  ['has a limit with free slots', 14.5, 5.4, 3.1, 3.1, 0.15],
+  ['has a busy limit of 5', 27, 12.4, 3.1, 2.3, 0.16],
+  ['has a busy rate of 10 a second', 29.5, 24.6, 3.8, 2.8, 0.72],
+  ['has three small steps', 14, 2, 3, 3, 0.14],
+  ['waits once, for two minutes', 17.1, 4.1, 8.5, 6.1, 0.27],
+  ['has five small steps and a wait', 30.2, 3.7, 8.5, 5.7, 0.32],
+  ['has five small steps and a wait, in an idle group', 39.2, 7.2, 8.5, 5.7, 0.34],
 ];
