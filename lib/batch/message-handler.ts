@@ -35,7 +35,7 @@ export interface MessageHandler<Answer = CheckedAnswer | NotProcessed> {
 
 /** The message was not processed, so there is nothing to commit. */
 export type NotProcessed =
-  /** The message is a duplicate, or the handler ignores messages like this one. */
+  /** The message is a duplicate or about to expire, or the handler ignores messages like this one. */
   | { readonly kind: 'skipped'; readonly outcome: Outcome }
   /** The message returns without using up an attempt. The outcome `failed` only logs a reason. */
   | { readonly kind: 'redeliver'; readonly outcome: Outcome };

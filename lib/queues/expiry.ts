@@ -3,30 +3,54 @@
 // 2. The first waits for a day and becomes a dead letter. Only then does the second begin its own day.
 // 3. After 14 days, SQS deletes all that have not had their turn.
 //
-// So in the last seventh of the period, two days by default, a message gets only one try. That leaves time for those behind it.
+// So in the last seventh of the period, two days by default, a message gets only one try. Even that is too slow for thousands
+// of messages whose host hangs. So in the last hundredth, about three hours, a message becomes a dead letter without a try.
 
 import { sendToDeadLetterQueue } from '../batch/retries/dead-letter.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { type Failure, fatal } from '../core/failures/failure.ts';
 import { sqsMaximum } from '../core/resources/queue-limits.ts';
-import { add, type Duration, elapsed, formatDuration, multiply, zero } from '../core/time.ts';
+import {
+  add,
+  type Duration,
+  elapsed,
+  formatDuration,
+  hours,
+  multiply,
+  zero,
+} from '../core/time.ts';
 import { deleteFailureRow } from './failure-rows.ts';
 import type { Delivery } from './process-message.ts';
 
 /** Dead-letters a message whose next try would come too close to its expiry, whatever `poison` says. Never throws. */
 export async function preventExpiry(delivery: Delivery, outcome: Outcome): Promise<Outcome> {
-  const { backend, message } = delivery;
   if (outcome.kind !== 'failed' && outcome.kind !== 'deferred') return outcome;
-  // Such a message was interrupted, for example by a shutdown, so it has not had its try.
+  // Such a message was interrupted, by a shutdown or because others had used up its time, so it has not had its try.
   if (outcome.kind === 'failed' && outcome.failure.action === 'retry-uncounted') return outcome;
+  if (delivery.context.isLateStart && delivery.context.signal.aborted) return outcome;
 
   const retention = await findRetention(delivery);
-  const age = message.sentAt ? elapsed(message.sentAt, backend.clock.now()) : zero;
-  if (add(age, outcome.delay ?? zero) < multiply(retention, 6 / 7)) return outcome;
+  if (add(measureAge(delivery), outcome.delay ?? zero) < multiply(retention, 6 / 7)) return outcome;
   const failure = outcome.kind === 'failed' ? outcome.failure : expiryFailure(retention);
   const end = await sendToDeadLetterQueue(delivery, failure).catch(() => outcome);
   if (end.kind === 'dead-lettered') await deleteFailureRow(delivery);
   return end;
+}
+
+/** Dead-letters a message that SQS is about to delete. Returns `undefined` if it has time to run. */
+export async function deadLetterUnrun(delivery: Delivery): Promise<Outcome | undefined> {
+  const age = measureAge(delivery);
+  // A queue that keeps up never asks for its retention.
+  if (age < hours(1)) return undefined;
+  const retention = await findRetention(delivery);
+  // If SQS delivers a message beyond the period, somebody has lengthened that since we asked.
+  if (age < multiply(retention, 0.99) || age > retention) return undefined;
+  return sendToDeadLetterQueue(delivery, expiryFailure(retention));
+}
+
+/** The record of a unit test may have no time. */
+function measureAge({ backend, message }: Delivery): Duration {
+  return message.sentAt ? elapsed(message.sentAt, backend.clock.now()) : zero;
 }
 
 /** Asks SQS, because synthesis can't see the settings of an imported queue, and SQS's default is only 4 days. */
@@ -38,6 +62,6 @@ async function findRetention({ backend, message }: Delivery): Promise<Duration> 
 function expiryFailure(retention: Duration): Failure {
   return fatal(
     'waited-too-long',
-    `the message still has to wait, but its queue deletes it after ${formatDuration(retention)}. Redrive it when it can run, or use a job for such long waits`,
+    `the message has waited so long that its queue, which keeps messages for ${formatDuration(retention)}, would soon delete it. Redrive it when it can run`,
   );
 }

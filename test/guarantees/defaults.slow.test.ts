@@ -14,7 +14,7 @@ import {
   unavailable,
 } from 'lanekeeper';
 import { crashWorker, type LocalEnvironment, startLocal } from 'lanekeeper/local';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
 const range = (length: number) => Array.from({ length }, (_, index) => index);
@@ -97,12 +97,15 @@ describe('a backlog of jobs that each compute for 10 seconds', () => {
 
 type Call = (clock: LocalEnvironment['clock'], signal: AbortSignal) => Promise<void>;
 
+const isDown = () => Promise.reject(unavailable('down', 'the partner is down'));
+const ignoreSignal: Call = (clock) => clock.sleep(days(9));
+
 const hangs: readonly [string, Call][] = [
   [
     'hangs until the signal',
     (clock, signal) => clock.sleep(days(9), signal).then(() => signal.throwIfAborted()),
   ],
-  ['hangs beyond the signal', (clock) => clock.sleep(days(9))],
+  ['hangs beyond the signal', ignoreSignal],
 ];
 const refusesKey: readonly [string, Call][] = [
   ['answers 401', () => Promise.reject(httpFailure(new Response(null, { status: 401 })))],
@@ -118,7 +121,11 @@ const refusesKey: readonly [string, Call][] = [
 
 describe.each(['queue', 'consumer', 'job'] as const)('the partner of a %s', (kind) => {
   /** Runs the work 0, 1 and 2 of one group, and returns what is done in time. */
-  async function runGroup(time: Duration, choose: (n: number, elapsed: number) => Call | false) {
+  async function runGroup(
+    time: Duration,
+    choose: (n: number, elapsed: number) => Call | false,
+    settings: { readonly timeout?: Duration; readonly runOn?: 'container' } = {},
+  ) {
     const done: number[] = [];
     async function work(n: number, { signal }: { readonly signal: AbortSignal }): Promise<void> {
       const call = choose(n, local.clock.now() - start);
@@ -145,6 +152,7 @@ describe.each(['queue', 'consumer', 'job'] as const)('the partner of a %s', (kin
       queues: [queue],
       jobs: [job],
       consumers: kind === 'consumer' ? [consumer] : [],
+      ...settings,
     });
     const start = local.clock.now();
     for (const input of range(3))
@@ -163,6 +171,28 @@ describe.each(['queue', 'consumer', 'job'] as const)('the partner of a %s', (kin
       ]);
     },
   );
+
+  it.each(hangs)('%s for 30 minutes, which a short timeout outlasts too', async (_, call) => {
+    const choose = (_n: number, elapsed: number) => elapsed < minutes(30) && call;
+
+    expect(await runGroup(hours(1), choose, { timeout: seconds(10) })).toEqual([0, 1, 2]);
+  });
+
+  it('is down for two hours and then hangs, which is a new outage', async () => {
+    const choose = (_: number, elapsed: number) =>
+      elapsed < hours(2) ? isDown : elapsed < hours(2.9) && ignoreSignal;
+
+    expect(await runGroup(hours(4), choose)).toEqual([0, 1, 2]);
+  });
+
+  it('gets only the usual attempts in a container, where code that ignores its signal piles up', async () => {
+    const call = vi.fn(ignoreSignal);
+
+    expect(await runGroup(hours(1), (n) => n === 0 && call, { runOn: 'container' })).toEqual([
+      1, 2,
+    ]);
+    expect(call).toHaveBeenCalledTimes(4);
+  });
 
   it.each(hangs)(
     'always %s for one request, whose group is free within two hours',
@@ -191,33 +221,16 @@ describe('messages that time out', () => {
       isTold,
     );
   });
-
-  it('get their hour even if the partner has been down for longer', async () => {
-    const queue = defineQueue({
-      name: 'orders',
-      parse: Number,
-      async handle(): Promise<void> {
-        if (local.clock.now() < hours(3)) throw unavailable('down', 'the partner is down');
-        if (local.clock.now() < hours(3.5)) await local.clock.sleep(days(9));
-      },
-    });
-    await using local = await startLocal({ queues: [queue], now: new Date(0) });
-    await local.queue(queue).send(1, { group: 'ada' });
-
-    await local.clock.advance(hours(4));
-
-    expect(local.telemetry('message-done')).toHaveLength(1);
-  });
 });
 
 describe('a group whose waits add up to more than 14 days', () => {
-  const isDown = () =>
+  const isGone = () =>
     Promise.reject(unavailable('down', 'the host is gone', { retryAfter: hours(3) }));
   const isRefused = () => Promise.reject(permanent('refused', 'the address is missing'));
   const polls = async ({ retryLater }: QueueContext) => retryLater({ after: hours(6) });
 
   it.each([
-    ['down', 'dead-letter', isDown],
+    ['down', 'dead-letter', isGone],
     ['refused', 'block', isRefused],
     ['waited-too-long', 'dead-letter', polls],
   ] as const)('loses no message, and each dead letter says "%s"', async (code, poison, work) => {

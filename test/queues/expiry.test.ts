@@ -27,3 +27,17 @@ describe('a message that keeps waiting', () => {
     expect(queue.deadLetters()).toMatchObject([{ code: 'waited-too-long' }]);
   });
 });
+
+it('loses no message of a backlog that is too long to give each a try', async () => {
+  const createHandler = (backend: Backend) =>
+    createQueueHandler(
+      { parse: String, handle: () => backend.clock.sleep(days(1)) },
+      { ...backend, readRetention: async () => hours(3) },
+    );
+  await using local = await startLocal(defineQueues({ 'hooks.fifo': createHandler }));
+  for (let n = 0; n < 100; n++) await local.queue('hooks.fifo').send(n, { group: 'ada' });
+
+  await local.clock.advance(hours(3));
+
+  expect(local.queue('hooks.fifo').deadLetters()).toHaveLength(100);
+});

@@ -7,6 +7,7 @@ import {
   unavailableRule,
 } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/resources.ts';
+import type { MessageContext } from '../../core/invocation/handler-context.ts';
 import type { SettingNames } from '../../core/setting-names.ts';
 import { type Duration, formatDuration, hours, min, minutes, seconds } from '../../core/time.ts';
 
@@ -36,8 +37,9 @@ export interface RetrySettings {
    * database or AWS. After that, each failure counts towards `maxAttempts`. Lanekeeper's own requests, such as those of
    * `job.writeFile` and `jobs.submit`, wait without this limit.
    *
-   * It counts from the first such error, and starts again after `retryLater`. Running out of time is an outage too, but
-   * for at most an hour.
+   * It counts from the first such error, and starts again after `retryLater`. Timeouts in a row are an outage too, but
+   * for at most an hour, and in a container only if the code stops at its signal. A job that stops there also has its
+   * 100 interruptions.
    *
    * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` must be higher.
    *
@@ -106,6 +108,9 @@ export function resolveRetryPolicy(
 export function isTimeoutAnOutage(
   timingOutFor: Duration,
   { maxUnavailable }: RetryPolicy,
+  context: MessageContext,
 ): boolean {
+  // Nothing stops code that has outlasted its grace period in a container, so each try would leave one more copy running.
+  if (context.worker && !context.isOpen()) return false;
   return timingOutFor < min(maxUnavailable, hours(1));
 }

@@ -169,7 +169,10 @@ export interface JobFields extends JobState {
   readonly failures: number;
   readonly crashes: number;
   readonly interruptions: number;
-  /** When the job first met an outage. The longer ago, the longer its delays. Progress, `retryLater` and an operator's retry reset it. */
+  /**
+   * When the job first met an outage, or began to run out of time. The longer ago, the longer its delays. Progress,
+   * `retryLater` and an operator's retry reset it.
+   */
   readonly firstOutageAt?: Instant;
   /**
    * When the job first met an outage of another system. Say S3 refuses our own requests for a day, and then the job's

@@ -148,13 +148,13 @@ describe('startWorker', () => {
 
   it('runs a defined queue, with its timeout', async () => {
     vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages"}');
+    vi.stubEnv('LANEKEEPER_TARGETS', JSON.stringify({ 'dead-letters': await createQueueWith() }));
     const url = await createQueueWith('A1');
     const stop = new AbortController();
     const timesLeft: number[] = [];
     const orders = defineQueue({
       name: 'orders',
       parse: String,
-      poison: 'block',
       timeout: hours(2),
       runOn: 'container',
       async handle(_, { remaining }) {

@@ -26,7 +26,7 @@ import { findRecord } from '../../steps/records.ts';
 import type { WaitingEnding } from '../../steps/waits/waits.ts';
 import { describeRefusal, type PreparedWrite } from '../../tables/prepare-writes.ts';
 import type { AttemptAction, AttemptState } from '../attempt.ts';
-import { buildEnding } from './ending-write.ts';
+import { buildEnding, findFirstTimeout, isTimeout } from './ending-write.ts';
 import { chooseRetryDelay } from './retry-delay.ts';
 import { listSavedValues, type PreparedEnd } from './user-writes.ts';
 
@@ -86,13 +86,17 @@ export function decideEnding(
 }
 
 function decideAfterTimeout(attempt: AttemptState, retry: RetryPolicy): Ending {
-  const { job, context, backend } = attempt;
+  const { job, context } = attempt;
   const failure = jobTimeoutFailure(attempt);
   if (context.isLateStart) return { kind: 'retry', cause: 'late-start', failure };
-  const now = backend.clock.now();
-  return isTimeoutAnOutage(elapsed(job.firstOutageAt ?? now, now), retry)
+  return mayBeOutage(attempt, retry)
     ? { kind: 'retry', cause: 'outage', failure }
     : giveUpSteps(decideAfterFailure(failure, job, retry), attempt);
+}
+
+function mayBeOutage({ job, context, backend }: AttemptState, retry: RetryPolicy): boolean {
+  const now = backend.clock.now();
+  return isTimeoutAnOutage(elapsed(findFirstTimeout(job) ?? now, now), retry, context);
 }
 
 /**
@@ -126,7 +130,7 @@ function decideByError(error: unknown, attempt: AttemptState, retry: RetryPolicy
   // A `retry-uncounted` error, such as `attempt-closed`, also means that `run` had to stop.
   if (signal.aborted || failure.action === 'retry-uncounted') {
     const reason = isFailure(signal.reason) ? signal.reason : failure;
-    return giveUpSteps(decideAfterInterruption(reason, attempt.job), attempt);
+    return giveUpSteps(decideAfterInterruption(reason, attempt, retry), attempt);
   }
   if (kind === 'outage' && !hasWaitedTooLong(attempt, failure, retry))
     return { kind: 'retry', cause: 'outage', failure };
@@ -219,10 +223,17 @@ function decideAfterFailure(failure: Failure, job: RunningJob, retry: RetryPolic
 }
 
 /** Chooses the ending after an interruption: `retry`, or `failed` once their limit is reached. */
-function decideAfterInterruption(reason: Failure, job: RunningJob): Ending {
-  const interruptions = job.interruptions + 1;
+function decideAfterInterruption(
+  reason: Failure,
+  attempt: AttemptState,
+  retry: RetryPolicy,
+): Ending {
+  const interruptions = attempt.job.interruptions + 1;
   if (interruptions < jobLimits.interruptions)
     return { kind: 'retry', cause: 'interruption', failure: reason };
+  // With a short timeout, a partner that hangs uses up the interruptions within minutes.
+  if (isTimeout(reason) && mayBeOutage(attempt, retry))
+    return { kind: 'retry', cause: 'outage', failure: reason };
   return failPermanently(
     'interrupted-too-often',
     `the job was interrupted ${interruptions} times (limit: ${jobLimits.interruptions}). The last reason was: ${reason.message}`,
