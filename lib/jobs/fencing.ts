@@ -9,6 +9,9 @@
  * also happens under one owner. Say an operator requests a cancel while B decides to retry. B's write requires the
  * version that B knows, so it is refused, and B decides again from the new row.
  *
+ * Both numbers start over if a job is deleted and its key is submitted again. So each new row gets a unique id, its
+ * *incarnation*, which keeps a worker of the deleted job from changing the new one.
+ *
  * This file has the conditions that make up the fence, and explains DynamoDB's response to a fenced write. Each
  * condition has a `guard` name, by which tests refer to it. S3 can't check them, so files need candidates.ts.
  */
@@ -118,11 +121,17 @@ function compareOwners(
   }
   if (current.generation === job.generation && current.attemptId === job.attemptId) {
     if (current.status === 'running') return { kind: 'row-changed', job: current };
-    // An earlier send of this write succeeded. If it made the job wait, the job may have been woken or cancelled since.
-    // Or it is a progress note that came after the end of its own attempt, which is obsolete and counts as written.
-    if ([current.status, 'waiting', 'running'].includes(newStatus))
-      return { kind: 'committed', job: current };
+    if (countsAsWritten(newStatus, current)) return { kind: 'committed', job: current };
   }
   const cause = current.status === 'cancelled' ? 'cancelled' : 'attempt-ended';
   return { kind: 'superseded', cause, currentGeneration: current.generation };
+}
+
+/** Judges a write that was refused because its own attempt has ended. */
+function countsAsWritten(newStatus: JobRow['status'], current: JobRow): boolean {
+  // An earlier send of this write succeeded. If it made the job wait, the job may have been woken or cancelled since.
+  const wasSavedBefore = newStatus === current.status || newStatus === 'waiting';
+  // A progress note that comes after the end of its own attempt is obsolete, and counts as written.
+  const isLateNote = newStatus === 'running';
+  return wasSavedBefore || isLateNote;
 }

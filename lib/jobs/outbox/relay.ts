@@ -1,3 +1,12 @@
+/*
+ * The outbox: a job's event is published even if its worker crashes right after it has saved the result.
+ *
+ * 1. The write that ends a job also appends the event to `events` in the job's own row (../row/job-writes.ts).
+ * 2. The table's stream brings that change to the *relay*, which is this file.
+ * 3. The relay publishes the event (publish-events.ts), and then notes that in the row (follow-up.ts). After a crash
+ *    in between, the event is published again with the same id.
+ */
+
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
