@@ -6,11 +6,16 @@
  *
  * 1. Each attempt uploads its own *candidate*, under a key that contains its generation.
  * 2. The write that completes the job *promotes* one candidate, by saving its key as the row's `result`. That write is
- *    fenced (fencing.ts), so only one attempt can promote.
- * 3. The other candidates are *orphans*, which the sweeper deletes. So a job may not hand out their keys.
+ *    built in attempt/ending/ending-write.ts. It is fenced (fencing.ts), so only one attempt can promote.
+ * 3. The sweeper deletes the *orphans*: the candidates that are neither promoted nor needed. A file that a saved step
+ *    has returned is needed for as long as the job can run again.
+ *
+ * So a job may hand out only the key that it promotes. attempt/candidate-guard.ts checks that while the job runs, and
+ * attempt/ending/end-attempt.ts when it completes.
  */
 
 import { type Failure, fatal } from '../core/failures/failure.ts';
+import type { FailureText } from '../core/failures/failure-text.ts';
 import { ownOutage } from '../core/failures/own-errors.ts';
 import { checkKeyText, encodeKey, type JobId } from '../core/ids.ts';
 import { isOwnUpload, type ObjectInfo, type StoredObjectInfo } from '../core/ports/bucket.ts';
@@ -179,26 +184,27 @@ export function isOrphan(key: string, job: JobRow | undefined): boolean {
 /**
  * Returns the name of a candidate of this job whose key is anywhere in a value, even inside a text or a URL.
  *
- * @param promotedKey - of the file that is promoted together with the value, and may therefore be named
+ * @param isAllowed - accepts the key of the file that is promoted together with the value
  */
 export function findUnpromoted(
   job: JobRow,
   value: unknown,
-  promotedKey?: string,
+  isAllowed?: (key: string) => boolean,
 ): string | undefined {
-  const prefix = getIncarnationPrefix(job);
-  const keys = listTexts(value)
+  return listTexts(value)
     .filter((text) => text.includes(job.incarnation))
-    .flatMap((text) => text.replaceAll('%2F', '/').match(keysInText) ?? []);
-  // A key may be the last word of a sentence.
-  const isPromoted = (key: string) => key === promotedKey || key === `${promotedKey}.`;
-  return keys
-    .find((key) => key.startsWith(prefix) && !isPromoted(key))
+    .flatMap((text) => [...text.matchAll(createKeyPattern(job))])
+    .map(([, ...parts]) => getIncarnationPrefix(job) + parts.join('/'))
+    .find((key) => !isAllowed?.(key))
     ?.split('/')
     .at(-1);
 }
 
-const keysInText = /results\/[\w-]+\/\w{26}\/\d{10}\/\w+\/[\w.-]+/g;
+/** Matches a job's keys, also URL-encoded or without their start. It captures generation, attempt id and name. */
+function createKeyPattern({ id, incarnation }: JobRow): RegExp {
+  const pattern = String.raw`(?:results/)?(?:${id}/)?${incarnation}/(\d{10})/(\w+)/([\w.-]+)`;
+  return new RegExp(pattern.replaceAll('/', '(?:/|%2F)'), 'g');
+}
 
 /** Lists the strings and field names at any depth. The loop also visits what it adds to the set, but only once, so a cycle does no harm. */
 function listTexts(value: unknown): readonly string[] {
@@ -211,11 +217,17 @@ function listTexts(value: unknown): readonly string[] {
   return [...parts].filter((part) => typeof part === 'string');
 }
 
+/** A job that fails promotes nothing. Its event gets a note in place of each key, since a refusal would hide the failure. */
+export function hideCandidateKeys(job: JobRow, failure: FailureText): FailureText {
+  const json = JSON.stringify(failure).replace(createKeyPattern(job), '[file-not-promoted] $3');
+  return JSON.parse(json) as FailureText;
+}
+
 /** It shows the file's name and not its key, because consumers get this message in the job's event. */
 export function notPromotedFailure(subject: string, name: string): Failure {
   return fatal(
     'file-not-promoted',
-    `${subject} names the file "${name}", which is not promoted, so the cleanup may delete it. Return job.complete({ file, output, writes }), and name the file only there. A job keeps one file, so write any other in a job of its own`,
+    `${subject} names the file "${name}", which is not promoted, so the cleanup may delete it. Return job.complete({ file, output, writes }), and name the file only there. For a second file, or one that children need, write it in a job of its own that returns job.complete({ file, output: file.key }), and get the key with job.call(…)`,
   );
 }
 

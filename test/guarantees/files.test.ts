@@ -1,4 +1,4 @@
-import { type Attempt, type Candidate, defineJob, defineTable, hours } from 'lanekeeper';
+import { type Attempt, type Candidate, defineJob, defineTable, hours, permanent } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
@@ -12,8 +12,16 @@ const mail = defineJob({
   notifications: { ready: z.string() },
   run: async ({ input }) => input,
 });
+const draft = defineJob({
+  name: 'draft',
+  input: z.null(),
+  async run(job) {
+    const file = await job.writeFile('draft', 'text', plainText);
+    return job.complete({ file, output: file.key });
+  },
+});
 
-type Render = Attempt<null, typeof docs | typeof mail>;
+type Render = Attempt<null, typeof docs | typeof mail | typeof draft>;
 type Code = (job: Render, file: Candidate) => unknown;
 
 const write = (job: Pick<Render, 'writeFile'>, name = 'page', text = 'text') =>
@@ -25,10 +33,10 @@ async function render(code: Code, time = hours(0)) {
   const definition = defineJob({
     name: 'render',
     input: z.null(),
-    uses: [docs, mail],
+    uses: [docs, mail, draft],
     run: async (job) => (await code(job, await job.step('write', () => write(job)))) as null,
   });
-  await using local = await startLocal({ jobs: [definition, mail] });
+  await using local = await startLocal({ jobs: [definition, mail, draft] });
   await local.jobs.submit(definition, { key: 'a', input: null });
   await local.runUntilIdle();
   await local.clock.advance(time);
@@ -48,6 +56,7 @@ describe('a job that hands out a file without promoting it', () => {
   it.each<[string, Code]>([
     ['its output', (_, file) => ({ file })],
     ['a URL', (_, { key }) => [`https://shop.example/?key=${encodeURIComponent(key)}`]],
+    ['a relative key', (_, { key }) => key.replace('results/', '')],
     ['the name of a field', (_, { key }) => ({ [key]: true })],
     [
       'a later attempt',
@@ -95,6 +104,30 @@ describe('a job that hands out a file without promoting it', () => {
     expect(skipped).toMatchObject([{ failure: { code: 'file-not-promoted' } }]);
   });
 
+  it('keeps its own failure, with a note in place of the key', async () => {
+    const { view, events } = await render((_, { key }) => {
+      throw permanent('bad-rows', `see ${key}`, { facts: { key } });
+    });
+
+    const note = '[file-not-promoted] page';
+    const failure = { code: 'bad-rows', message: `see ${note}`, facts: { key: note } };
+    expect(view).toMatchObject({ failure });
+    expect(JSON.stringify(events)).toContain(note);
+    expect(JSON.stringify(events)).not.toContain('results/');
+  });
+
+  it('is told how to get a file for its children, which then stays', async () => {
+    const refused = await render((job, { key }) => job.all('mail', mail, [{ input: key }]));
+    const { view, files } = await render(async (job) => {
+      const key = await job.call('draft', draft, { input: null });
+      return job.call('mail', mail, { input: key });
+    }, hours(2));
+
+    const message = expect.stringMatching(/children.*output: file\.key.*job\.call/);
+    expect(refused.view).toMatchObject({ failure: { message } });
+    expect(view).toMatchObject({ status: 'succeeded', output: files.join() });
+  });
+
   it('does not compile if it returns the file', () => {
     const settings = { name: 'render', input: z.null() };
     // @ts-expect-error: the file is not promoted
@@ -116,4 +149,13 @@ it('keeps the promoted file that its output and writes name, and deletes its scr
 
   expect(view).toMatchObject({ status: 'succeeded' });
   expect(files).toEqual([row?.file]);
+});
+
+it('lets a job derive other names from the key that it promotes', async () => {
+  const { mails } = await render((job, file) => {
+    const request = { key: `${file.key}-eu`, input: `s3://archive/${file.key}.gz` };
+    return job.complete({ file, writes: [{ submit: mail, ...request }] });
+  });
+
+  expect(mails).toMatchObject([{ type: 'mail.succeeded' }]);
 });

@@ -165,8 +165,18 @@ export class AttemptState implements InvocationScope {
 
   /** Returns an object that this attempt uploaded or a saved step returned, or `undefined` for any other key. */
   findObject(key: string): ObjectInfo | undefined {
+    return this.#listObjects().find((object) => object.key === key);
+  }
+
+  /** Returns the longest of the job's keys with which a text begins. So `a.csv.gz` means `a.csv`, unless both exist. */
+  findKeyAtStart(text: string): string | undefined {
+    const keys = this.#listObjects().map(({ key }) => key);
+    return keys.filter((key) => text.startsWith(key)).sort((a, b) => b.length - a.length)[0];
+  }
+
+  #listObjects(): readonly ObjectInfo[] {
     const savedFiles = listRecords(this.#job, 'step').flatMap(([, step]) => step.files ?? []);
-    return this.#objects.get(key) ?? savedFiles.find((file) => file.key === key);
+    return [...this.listUploads(), ...savedFiles];
   }
 
   mayLeaveOrphans(ending: Ending): boolean {

@@ -284,8 +284,11 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    * Uploads a file to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory. If `run`
    * doesn't await the upload, the job does so before it finishes, and an error counts as one of `run`.
    *
-   * The file is a *candidate*, which the cleanup deletes unless `job.complete({ file })` promotes it. Only the `output`
-   * and `writes` of that call, and the job's own steps, may hold its key. Otherwise the job fails with `file-not-promoted`.
+   * The file is a *candidate*, which the cleanup deletes unless `job.complete({ file })` promotes it. The job fails
+   * with `file-not-promoted` if its output, its writes or a request to another job has the key of an unpromoted file.
+   *
+   * No check covers all that you put into a file or send elsewhere. So tell others about the file from a consumer of the
+   * job's event. If a step uses the key, write the file in a step too and return it, or each retry and wait makes a new one.
    *
    * @param name - any text of up to 1,024 bytes. Use each name once per attempt.
    * @throws Failure `superseded`, `cancelled`, `lease-expired` or `attempt-closed` if the attempt is over

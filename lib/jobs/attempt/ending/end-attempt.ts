@@ -194,11 +194,13 @@ function decideCompletion(
 /** Returns a failure if a completion names a candidate other than the one that it promotes. */
 function findLostFile(
   { output, file, writes }: Completion,
-  { job, linkedFiles }: AttemptState,
+  attempt: AttemptState,
 ): Failure | undefined {
-  const inOutput = findUnpromoted(job, output, file?.key);
+  const { job, linkedFiles } = attempt;
+  const isPromoted = file && ((key: string) => attempt.findKeyAtStart(key) === file.key);
+  const inOutput = findUnpromoted(job, output, isPromoted);
   if (inOutput) return notPromotedFailure("the job's output", inOutput);
-  const inWrites = findUnpromoted(job, listSavedValues(writes), file?.key);
+  const inWrites = findUnpromoted(job, listSavedValues(writes), isPromoted);
   if (inWrites) return notPromotedFailure('a write of job.complete', inWrites);
   const inFile = file && linkedFiles.get(file.key);
   return inFile ? notPromotedFailure("the text of the job's file", inFile) : undefined;
