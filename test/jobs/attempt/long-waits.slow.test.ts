@@ -59,7 +59,8 @@ describe('a job whose partner is unavailable', () => {
 
     await local.clock.advance(hours(23.9));
     expect(local.events(job)).toEqual([]);
-    await local.clock.advance(minutes(20));
+    // The last delay of the outage can take 30 minutes.
+    await local.clock.advance(minutes(40));
     expect(await local.jobs.get(job, 'a')).toMatchObject({
       status: 'failed',
       failure: { code: 'partner-down' },

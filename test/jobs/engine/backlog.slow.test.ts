@@ -29,11 +29,12 @@ describe('a healthy backlog', () => {
 
   // Without the timer's copies of their commands, they take 20 and 100 minutes.
   it.each([
-    { count: 600, duration: 40, bound: 27 },
-    { count: 200, duration: 600, bound: 200 },
+    { count: 600, duration: 40, bound: 27, workers: 2, batchSize: 10 },
+    { count: 200, duration: 600, bound: 200, workers: 2, batchSize: 10 },
+    { count: 200, duration: 600, bound: 200, workers: 20, batchSize: 1 },
   ])(
-    'of $count jobs of $duration seconds is done in $bound minutes',
-    async ({ count, duration, bound }) => {
+    'of $count jobs of $duration seconds is done in $bound minutes, $batchSize per invocation',
+    async ({ count, duration, bound, ...settings }) => {
       deliverOldestFirst();
       const render = defineJob({
         name: 'render',
@@ -41,7 +42,7 @@ describe('a healthy backlog', () => {
         timeout: seconds(1.5 * duration),
         run: (): Promise<void> => local.clock.sleep(seconds(duration)),
       });
-      await using local: LocalEnvironment = startMetered({ jobs: [render], workers: 2 });
+      await using local: LocalEnvironment = startMetered({ jobs: [render], ...settings });
 
       await local.jobs.submitMany(render, createRequests(count));
 
