@@ -7,7 +7,7 @@ import { isTable, type Table } from './define-table.ts';
 import { parseItem } from './items.ts';
 
 /**
- * Remembers the rows of which one run of the user's code has seen only a part. Otherwise it could lose the rest:
+ * Remembers the rows of which one call of a handler has seen only a part. Otherwise it could lose the rest:
  *
  * 1. A row has the attribute `GSI1PK`, which the table's schema doesn't list.
  * 2. The code reads the row, and the schema strips that attribute.
@@ -22,35 +22,53 @@ export class PartialReads {
     if (listMissing(row, item).length > 0) this.#rowIds.add(identifyRow(table, row));
   }
 
-  /**
-   * @param writes - as the user passed them to `call`. `prepareWrites` reports all other mistakes in them
-   * @throws Failure `write-invalid` if one would erase an attribute that the schema has hidden from the code
-   */
-  async refuseLoss(backend: Backend, call: string, writes: unknown): Promise<void> {
-    if (this.#rowIds.size === 0 || !Array.isArray(writes)) return;
-    for (const [index, write] of writes.entries()) {
-      const path = await this.#findLoss(backend, write);
-      if (path === undefined) continue;
-      throw fatal(
-        'write-invalid',
-        `writes[${index}] of ${call} would erase "${path.join('.')}" from a row that was read without it, because the schema of table "${(write.put ?? write.update).name}" doesn't list it. Use update and set only what changes, or a schema that keeps unknown attributes, such as z.looseObject`,
-      );
-    }
+  has(table: Table, key: Row): boolean {
+    return this.#rowIds.size > 0 && this.#rowIds.has(identifyRow(table, key));
   }
+}
 
-  async #findLoss({ store }: Backend, write: unknown): Promise<Path | undefined> {
-    const { put, item, update, key, set } = Object(write);
-    // An update loses something only if it replaces a whole map or list.
-    const table = put ?? (Object.values(Object(set)).some(hasFields) ? update : undefined);
-    const keyFields = Object(item ?? key);
-    if (!isTable(table) || !this.#rowIds.has(identifyRow(table, keyFields))) return undefined;
-
-    const row = await store.read(table.name, pickKey(table, keyFields));
-    const written = put ? item : { ...row, ...set };
-    for (const path of listMissing(row, written))
-      if (await isIgnoredBySchema(table, row, path)) return path;
-    return undefined;
+/**
+ * Reads the rows that the writes would replace. The permission to write to a table includes that.
+ *
+ * @param writes - as the user passed them to `call`. `prepareWrites` reports all other mistakes in them
+ * @param reads - limits the check to these rows
+ * @throws Failure `write-invalid` if one would erase an attribute that the schema hides from the code
+ */
+export async function refuseLoss(
+  backend: Backend,
+  call: string,
+  writes: unknown,
+  reads?: PartialReads,
+): Promise<void> {
+  if (!Array.isArray(writes)) return;
+  const paths = await Promise.all(writes.map((write) => findLoss(backend, write, reads)));
+  for (const [index, path] of paths.entries()) {
+    if (path === undefined) continue;
+    const table = writes[index].put ?? writes[index].update;
+    throw fatal(
+      'write-invalid',
+      `writes[${index}] of ${call} would erase "${path.join('.')}", which the schema of table "${table.name}" doesn't list. Use update and set only what changes, or a schema that keeps unknown attributes, such as z.looseObject`,
+    );
   }
+}
+
+async function findLoss(
+  backend: Backend,
+  write: unknown,
+  reads?: PartialReads,
+): Promise<Path | undefined> {
+  const { put, item, update, key, set, when } = Object(write);
+  // An update loses something only if it replaces a whole map or list.
+  const table = put ?? (Object.values(Object(set)).some(hasFields) ? update : undefined);
+  const keyFields = Object(item ?? key);
+  if (!isTable(table) || when === 'absent') return undefined;
+  if (reads?.has(table, keyFields) === false) return undefined;
+
+  const row = await backend.store.read(table.name, pickKey(table, keyFields));
+  const written = put ? item : { ...row, ...set };
+  for (const path of listMissing(row, written))
+    if (await isIgnoredBySchema(table, row, path)) return path;
+  return undefined;
 }
 
 type Path = readonly string[];
@@ -64,11 +82,12 @@ const hasFields = (value: unknown): value is Readonly<Record<string, unknown>> =
 /** Lists the attributes of `stored`, at any depth, that `other` lacks. */
 function listMissing(stored: unknown, other: unknown): readonly Path[] {
   if (!hasFields(stored) || typeof other !== 'object' || other === null) return [];
-  return Object.entries(stored).flatMap(([name, value]) =>
-    name in other
-      ? listMissing(value, Reflect.get(other, name)).map((path) => [name, ...path])
-      : [[name]],
-  );
+  return Object.entries(stored).flatMap(([name, value]) => {
+    const listInside = (kept: unknown) => listMissing(value, kept).map((path) => [name, ...path]);
+    if (name in other) return listInside(Reflect.get(other, name));
+    // In a list that has become shorter, the element may have moved forward.
+    return [[name], ...(Array.isArray(other) ? listInside(other.at(-1)) : [])];
+  });
 }
 
 /**

@@ -9,8 +9,8 @@ import type { InUses } from './uses.ts';
  * One item of a transaction, named as in DynamoDB's `TransactWriteItems`. It is data: `job.commit`, `job.complete` and
  * `done` commit a list of them, all or none. Each must concern another row.
  *
- * - `put` replaces a row. The table's schema must accept the `item`. If the same attempt has read the row, and the schema
- *   has stripped an attribute that would now be erased, the write fails with `write-invalid`.
+ * - `put` replaces a row. The table's schema must accept the `item`. It fails with `write-invalid` if it would erase an
+ *   attribute that the schema strips. A job reads the row to check that. `done` checks the rows that its handler has read.
  * - `update` changes a row, and creates a missing one unless `when` prevents that.
  * - `delete` deletes a row, and `check` only tests it.
  * - `submit` creates a job. One that exists with the same key and input stays as it is. With a group or a limit, it

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { type Attempt, defineJob, defineQueue, defineTable } from '../../../lib/index.ts';
+import { type Attempt, defineJob, defineQueue, defineTable, seconds } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 
 const key = { id: 'a' };
@@ -60,6 +60,47 @@ describe('an attribute that the schema does not list', () => {
     );
 
     expect(result).toEqual(refused);
+  });
+
+  it.each(['sleep', 'retry'])(
+    'is not erased if a step has read the row before a %s',
+    async (pause) => {
+      const edit = defineJob({
+        name: 'edit',
+        input: z.null(),
+        uses: [docs],
+        async run(job) {
+          const row = await job.step('read', async () => ({
+            ...(await job.tables.get(docs, key)),
+            ...key,
+          }));
+          if (pause === 'sleep') await job.sleep('pause', seconds(600));
+          else if (job.generation === 1) throw new Error('try again');
+          await job.commit('save', [{ put: docs, item: row }]);
+        },
+      });
+      await using local = await startLocal({ jobs: [edit] });
+      await local.tables.commit([{ put: docs, item: refused.row }]);
+
+      await local.jobs.submit(edit, { key: 'a', input: null });
+      await local.clock.advance(seconds(700));
+
+      expect(local.row('docs', key)).toEqual(refused.row);
+      expect(await local.jobs.get(edit, 'a')).toMatchObject({
+        failure: { message: refused.error },
+      });
+    },
+  );
+
+  it('is not erased from an element that moves forward in its list', async () => {
+    const table = describeDocs(
+      z.object({ ...fields, pages: z.array(z.object({ n: z.number() })) }),
+    );
+    const pages = [{ n: 1 }, { n: 2, etag: 'e' }];
+
+    const { error } = await putAgain(table, { pages }, { pages: [{ n: 2 }] });
+
+    expect(error).toContain('would erase "pages.1.etag"');
   });
 
   it('is not erased by a queue that puts what it has scanned', async () => {

@@ -3,6 +3,7 @@ import { findOwnFailure } from '../../../core/failures/classify-own-error.ts';
 import type { JobDefinition } from '../../define/define-job.ts';
 import { getPermissions } from '../../define/get-definition.ts';
 import type { RunEnd } from '../../steps/step-runner.ts';
+import { refuseLoss } from '../../tables/partial-reads.ts';
 import { type PreparedWrite, prepareWrites } from '../../tables/prepare-writes.ts';
 import type { AttemptState } from '../attempt.ts';
 
@@ -42,11 +43,13 @@ export async function prepareJobWrites(
   const { backend, job, context } = attempt;
   const trace = context.trace ?? job.trace;
   const permissions = getPermissions(definition);
-  await attempt.partialReads.refuseLoss(backend, call, writes);
-  return prepareWrites(
+  const prepared = await prepareWrites(
     { backend, call, maxWrites, permissions, scope: attempt, trace, job },
     writes,
   );
+  // Every row is checked, because an earlier attempt may have read it in a step, or a parent may have passed it on.
+  await refuseLoss(backend, call, writes);
+  return prepared;
 }
 
 /** Returns what valid writes of the user would save. Their prepared form lacks a large input, which is in S3. */
