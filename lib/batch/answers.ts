@@ -16,10 +16,29 @@ export type CheckedAnswer = Answer<'done'> | MessageAnswer;
 /**
  * The promise of a handler. When it resolves, the message is done, and a value such as the response of an API is ignored.
  *
- * A value that stands for a failure or for unfinished work fails the message with `no-answer`. Examples are an error,
- * `false`, a response that is not `ok`, a batch response and a list of promises.
+ * The message fails with `no-answer` in two cases:
+ *
+ * - The value, or an element of a returned list, reports a failure: `false`, `ok: false`, `success: false`, a
+ *   `statusCode` from 400, or a batch response. The results of `Promise.allSettled` count as what they hold.
+ * - There is an error, a promise or an iterator anywhere in its lists and plain objects.
  */
-export type HandlerPromise<A = never> = Promise<OrNothing<A | IgnoredValue>>;
+export type HandlerPromise<A = never> = Promise<
+  OrNothing<A | IgnoredValue | readonly OrNothing<IgnoredValue | readonly unknown[]>[]>
+>;
+
+/**
+ * Matches `Promise<unknown>`, as from `response.json()`, but no narrower promise such as `Promise<Error>`. The parameter is
+ * a union of functions, so the compiler asks whether the promise's own callback fits it, and that must take `unknown`.
+ */
+export type UnknownPromise = Promise<unknown> & {
+  then(
+    callback:
+      | ((value: unknown) => unknown)
+      | ((value: unknown, extra: unknown) => never)
+      | null
+      | undefined,
+  ): unknown;
+};
 
 /** What a handler may return to no effect. */
 type IgnoredValue =
@@ -28,7 +47,6 @@ type IgnoredValue =
   | bigint
   | true
   | null
-  | readonly OrNothing<IgnoredValue>[]
   | (object & { readonly [Field in TellingField]?: never });
 
 /** By these fields the compiler recognizes an answer, a batch response, an error, a promise, a function and a list. */
@@ -42,14 +60,14 @@ export type OrNothing<A> = A | void;
  * The promise of `handleBatch`. If it resolves to nothing, all messages are done. With
  * `retryLater(…)`, all of them wait.
  *
- * To let only some messages fail, return a list with one result per message, in order: what `handle` would return,
- * or the error that it would throw. The list may stop at the first error or `retryLater`.
+ * To let only some messages fail, return a list with one result per message, in order: `undefined` for a success, the
+ * result of `retryLater`, or the error that `handle` would throw. The list may stop at the first error or `retryLater`.
  *
  * The later messages of that group or key are passed to `handleBatch` again, whatever their results. If a shorter list
  * has nothing but errors, each message runs again alone.
  */
-export type BatchPromise<A = never> = HandlerPromise<
-  Exclude<A, DoneWithWritesAnswer> | readonly OrNothing<A | Error | IgnoredValue>[]
+export type BatchPromise<A = never> = Promise<
+  OrNothing<Exclude<A, DoneWithWritesAnswer> | IgnoredValue | readonly OrNothing<A | Error>[]>
 >;
 
 /** What a job's `run` may return: its output, `job.complete(…)` or `job.retryLater(…)`. */
@@ -155,22 +173,34 @@ export function decidePlainOutcome(
 ): Outcome {
   const answer = isAnswer<Answer<'done'> | RetryLaterAnswer>(returned, allowedKinds)
     ? returned
-    : ignoreValue(returned);
+    : requireSuccess(returned);
   return answer.kind === 'done' ? { kind: 'done' } : { kind: 'deferred', delay: answer.after };
 }
 
 /** Checks what the user's code returned. @throws Failure `no-answer` if it is neither an answer nor a value to ignore */
 export function requireAnswer(returned: unknown): CheckedAnswer {
-  return isMessageAnswer(returned) ? returned : ignoreValue(returned);
+  return isMessageAnswer(returned) ? returned : requireSuccess(returned);
 }
 
-function ignoreValue(returned: unknown): Answer<'done'> {
-  const values = [returned].flat(3);
-  silenceRejections(values);
-  const problem = values.map(explainUnfinished).find((text) => text !== undefined);
+/** Applies the rule of {@link HandlerPromise}. The error leaves out the value, which may be personal data. */
+function requireSuccess(returned: unknown): Answer<'done'> {
+  const parts = listParts(returned);
+  silenceRejections(parts);
+  const results = Array.isArray(returned) ? returned.map(unwrapSettled) : [returned];
+  const problem = [...results.map(explainBadResult), ...parts.map(explainBadPart)].find(Boolean);
   if (problem === undefined) return plainDone;
-  const list = Array.isArray(returned) ? 'an array with ' : '';
-  throw fatal('no-answer', `the handler returned ${list}${problem}`);
+  throw fatal('no-answer', `the handler's result is or holds ${problem}`);
+}
+
+/** Lists a value and all that its lists and plain objects hold. It runs no getter, and skips the insides of instances. */
+function listParts(value: unknown): readonly unknown[] {
+  // The loop also visits what it adds to the set, and only once, so a cycle ends.
+  const parts = new Set([value]);
+  for (const part of parts)
+    if (Array.isArray(part) || part?.constructor?.name === 'Object')
+      for (const field of Object.values(Object.getOwnPropertyDescriptors(part)))
+        parts.add(field.value);
+  return [...parts];
 }
 
 /** An unhandled rejection would end the process, and with it the work of other groups. */
@@ -179,31 +209,33 @@ function silenceRejections(values: readonly unknown[]): void {
   for (const value of values) if (isPromise(value)) value.catch(() => {});
 }
 
-/** Says why a value doesn't show a success. It leaves out the content, which may be personal data. */
-function explainUnfinished(value: unknown): string | undefined {
-  const fields = Object(value);
-  const failure = describeFailure(value);
-  if (failure)
-    return `${failure}. Throw an error to fail the message, or return nothing if it is done`;
-  if (typeof fields.then === 'function') return 'a promise. Await it, as with Promise.all';
-  if (typeof value === 'function' || /Generator$/.test(fields[Symbol.toStringTag]))
-    return 'a function or a generator, whose code has not run. Run it in the handler';
-  if (hasAnswerMark(value) || fields.kind === 'retry-later' || Array.isArray(fields.writes))
-    return 'writes or a delay that would have no effect. Return the result of its own done({ writes }) or retryLater(…) unchanged';
+/** Turns a result of `Promise.allSettled` into its value, or into `false`. Unlike a rejected order, it has no id. */
+function unwrapSettled(result: unknown): unknown {
+  const fields = Object(result);
+  if (fields.status === 'rejected' && Object.keys(fields).join() === 'status,reason') return false;
+  return fields.status === 'fulfilled' ? fields.value : result;
+}
+
+const throwAdvice = 'Throw an error to fail the message, or return nothing if it is done';
+
+function explainBadResult(result: unknown): string | undefined {
+  const fields = Object(result);
+  if ([result, fields.ok, fields.success].includes(false) || fields.statusCode >= 400)
+    return `false, a rejection or a failed response. ${throwAdvice}`;
+  if ('batchItemFailures' in fields || 'itemIdentifier' in fields)
+    return `a batch response. ${throwAdvice}`;
+  if (typeof result === 'function') return 'a function. Call it';
+  if (hasAnswerMark(result) || fields.kind === 'retry-later' || Array.isArray(fields.writes))
+    return 'writes or a delay that would have no effect. Return done({ writes }) or retryLater(…) unchanged';
   return undefined;
 }
 
-function describeFailure(value: unknown): string | undefined {
-  const fields = Object(value);
-  // A result of `Promise.allSettled` has no other fields, unlike an order that was rejected.
-  const isRejection =
-    fields.status === 'rejected' && Object.keys(fields).join() === 'status,reason';
-  if (value === false) return 'false';
-  if (isError(value) || isRejection) return 'an error';
-  if (fields.ok === false) return 'a response that is not ok';
-  return 'batchItemFailures' in fields || 'itemIdentifier' in fields
-    ? 'a batch response'
-    : undefined;
+function explainBadPart(part: unknown): string | undefined {
+  const fields = Object(part);
+  if (isError(part)) return `an error. ${throwAdvice}`;
+  if (typeof fields.then === 'function') return 'a promise. Await it, as with Promise.all';
+  if (/Iterator|Generator$/.test(fields[Symbol.toStringTag])) return 'an iterator. Loop over it';
+  return undefined;
 }
 
 /** How `handleBatch` ended for one message. */
@@ -212,7 +244,7 @@ export type BatchResult = CheckedAnswer | { readonly kind: 'threw'; readonly err
 /** Checks what `handleBatch` returned for `count` messages. @throws Failure `no-answer` */
 export function requireBatchResults(returned: unknown, count: number): readonly BatchResult[] {
   if (!Array.isArray(returned)) return expandSingleResult(count, returned);
-  silenceRejections(returned.flat(3));
+  silenceRejections(listParts(returned));
   if (returned.some(isPromise))
     throw fatal('no-answer', 'handleBatch returned an array of promises. Await them first');
   // `Array(count)` has gaps until it is filled, and a message that was forgotten must not pass for done.
@@ -243,8 +275,14 @@ function expandSingleResult(count: number, returned: unknown): readonly BatchRes
   );
 }
 
-function requireBatchResult(result: unknown): BatchResult {
-  return isError(result) ? { kind: 'threw', error: result } : requireAnswer(result);
+/** No value is ignored here, because a list of ids or rows may be that of the messages that have failed. */
+function requireBatchResult(result: unknown = plainDone): BatchResult {
+  if (isMessageAnswer(result)) return result;
+  if (isError(result)) return { kind: 'threw', error: result };
+  throw fatal(
+    'no-answer',
+    `each result of handleBatch must be undefined, done({ writes }), retryLater(…) or an error, got ${describeType(result)}`,
+  );
 }
 
 const isMessageAnswer = (value: unknown): value is CheckedAnswer =>

@@ -1,5 +1,11 @@
 import type { MessageContext } from '../core/invocation/handler-context.ts';
-import type { BatchPromise, CheckedAnswer, HandlerPromise, MessageAnswer } from './answers.ts';
+import type {
+  BatchPromise,
+  CheckedAnswer,
+  HandlerPromise,
+  MessageAnswer,
+  UnknownPromise,
+} from './answers.ts';
 import type { Outcome } from './run-batch.ts';
 import type { Message } from './sqs-messages.ts';
 
@@ -7,7 +13,7 @@ import type { Message } from './sqs-messages.ts';
 export type MessageCode<Item, Context, Answer = MessageAnswer> =
   | {
       /** Processes one message. If it throws, the message has failed. */
-      handle(message: Item, context: Context): HandlerPromise<Answer>;
+      handle(message: Item, context: Context): HandlerPromise<Answer> | UnknownPromise;
       readonly handleBatch?: never;
     }
   | {

@@ -1,4 +1,4 @@
-import type { HandlerPromise, RetryLaterAnswer } from '../batch/answers.ts';
+import type { HandlerPromise, RetryLaterAnswer, UnknownPromise } from '../batch/answers.ts';
 import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { checkKeyText, isName } from '../core/ids.ts';
 import type { HandlerContext } from '../core/invocation/handler-context.ts';
@@ -203,7 +203,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
     handle: ((
       message: Item,
       context: Omit<Context, 'done'> & { readonly tx: Tx },
-    ) => HandlerPromise<AnswerIn<Context>>) &
+    ) => HandlerPromise<AnswerIn<Context>> | UnknownPromise) &
       ContextUsesPostgres<Context>,
     settings?: {
       /**

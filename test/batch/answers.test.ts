@@ -11,6 +11,8 @@ import {
 
 const parse = String;
 const silent = () => {};
+const cyclic = { children: [{}] };
+cyclic.children.push(cyclic);
 
 describe('a handler', () => {
   it.each([undefined, null, 'a string', 0, Object.create(null)])(
@@ -58,15 +60,24 @@ describe('a handler', () => {
   });
 
   it.each([
-    { value: false, expectedText: 'returned false. Throw an error' },
-    { value: new Error('no'), expectedText: 'returned an error' },
-    { value: new Response('', { status: 500 }), expectedText: 'a response that is not ok' },
+    { value: false, expectedText: 'false, a rejection or a failed response. Throw an error' },
+    { value: new Error('no'), expectedText: 'holds an error' },
+    { value: new Response('', { status: 500 }), expectedText: 'a failed response' },
+    { value: { success: false }, expectedText: 'a failed response' },
+    { value: { statusCode: 500 }, expectedText: 'a failed response' },
+    {
+      value: [{ status: 'fulfilled', value: Response.error() }],
+      expectedText: 'a failed response',
+    },
+    { value: { data: null, error: new Error('no') }, expectedText: 'holds an error' },
+    { value: { a: Promise.resolve() }, expectedText: 'a promise' },
+    { value: new Set([1]).values(), expectedText: 'an iterator' },
     { value: { batchItemFailures: [] }, expectedText: 'a batch response' },
     { value: [{ itemIdentifier: 'A1' }], expectedText: 'a batch response' },
-    { value: [[Promise.resolve()]], expectedText: 'an array with a promise. Await it' },
-    { value: [{ status: 'rejected', reason: 'no' }], expectedText: 'an array with an error' },
-    { value: async () => {}, expectedText: 'whose code has not run' },
-    { value: (async function* () {})(), expectedText: 'whose code has not run' },
+    { value: [[Promise.resolve()]], expectedText: 'a promise. Await it' },
+    { value: [{ status: 'rejected', reason: 'no' }], expectedText: 'a rejection' },
+    { value: async () => {}, expectedText: 'a function' },
+    { value: (async function* () {})(), expectedText: 'an iterator' },
     { value: { writes: [] }, expectedText: 'would have no effect' },
     { value: [retryLater({ after: minutes(1) })], expectedText: 'would have no effect' },
     { value: { ...retryLater({ after: minutes(1) }) }, expectedText: 'would have no effect' },
@@ -100,7 +111,11 @@ describe('a handler', () => {
 
   it.each([
     { value: { trackingId: 't-1', kind: 'parcel' } },
-    { value: { orderId: 'o-1', status: 'rejected', reason: 'sold out' } },
+    { value: [{ orderId: 'o-1', status: 'rejected', reason: 'sold out' }] },
+    { value: { status: 'rejected', reason: 'fraud' } },
+    { value: [[1, 'a', false]] },
+    { value: { statusCode: 200, error: null, rows: [{ success: false }], parse } },
+    { value: cyclic },
     { value: new Response('') },
     { value: [{ rows: 1 }, undefined] },
     { value: { id: 7 } as Record<string, unknown> },
@@ -109,11 +124,10 @@ describe('a handler', () => {
     { value: null },
   ])('that returns the result of its work is done: $value', async ({ value }) => {
     const ship = async () => value;
-    const handleBatch = (messages: readonly unknown[]) => Promise.all(messages.map(ship));
 
     for (const code of [
       { handle: ship },
-      { handleBatch },
+      { handle: (): Promise<unknown> => ship() },
       { handleBatch: async () => ({ value }) },
     ]) {
       const settings = { parse, ...code };
@@ -123,6 +137,13 @@ describe('a handler', () => {
       ])
         expect(failedIds(await handler(sqsEvent('A1', 'A2'), contextWithoutDeadline))).toEqual([]);
     }
+  });
+
+  it('that returns the ids of its failed messages from handleBatch does not lose them', async () => {
+    // @ts-expect-error ids are not results
+    const handler = fifoHandler({ parse, observe: silent, handleBatch: async () => ['A1'] });
+
+    expect(failedIds(await handler(sqsEvent('A1'), contextWithoutDeadline))).toEqual(['A1']);
   });
 
   it('that returns promises which reject fails its message, and not the process', async () => {

@@ -264,13 +264,13 @@ describe('handleBatch at the deadline', () => {
 
 describe('the results of handleBatch', () => {
   it.each([
-    [{ batchItemFailures: [] }, 'returned a batch response'],
+    [{ batchItemFailures: [] }, 'a batch response'],
     [done({ writes: [] }), 'one done({ writes }) for 2 messages'],
     [[], 'one result per message (2), got 0'],
     [[undefined], 'one result per message (2), got 1'],
     [[undefined, undefined, new Error('no')], 'one result per message (2), got 3'],
     [Array(2), 'an array with gaps'],
-    [[undefined, false], 'returned false'],
+    [[undefined, { kind: 'done' }], 'or an error, got another object'],
   ])('are refused if they are %j', async (results, text) => {
     await using local = await startOrders(async () => results as never, {}, 'lambda');
     await local.run('A1', 'A2');

@@ -18,6 +18,7 @@ import {
   decidePlainOutcome,
   type HandlerPromise,
   requireBatchResults,
+  type UnknownPromise,
 } from '../answers.ts';
 import {
   type BatchSettings,
@@ -53,7 +54,7 @@ export type StreamSettings<Source extends keyof StreamTypes, Body> = BatchSettin
         handle(
           message: StreamMessage<Body, StreamTypes[Source]['record'], StreamTypes[Source]['key']>,
           context: HandlerContext,
-        ): HandlerPromise;
+        ): HandlerPromise | UnknownPromise;
         readonly handleBatch?: never;
       }
     | {

@@ -55,6 +55,8 @@ it('rejects missing and wrong answers', () => {
   fifoHandler({ schema: Order, handle: async () => (await fetch('https://example.com')).ok });
   // @ts-expect-error an error that is not thrown
   fifoHandler({ schema: Order, handle: async () => new Error('no') });
+  // @ts-expect-error rows in place of one result per message
+  fifoHandler({ schema: Order, handleBatch: async () => [{ id: 'a' }] });
   // @ts-expect-error done without calling it
   defineQueue({ name: 'q', schema: Order, async handle(_, { done }) { return done; } });
   // @ts-expect-error the response of the handler before its migration
