@@ -37,9 +37,16 @@ export type { Handler } from './core/invocation/handler.ts';
 export type { HandlerContext } from './core/invocation/handler-context.ts';
 export type { Backend, Observer } from './core/ports/backend.ts';
 export type { Clock, Random } from './core/ports/clock.ts';
-export type { KeyAttribute } from './core/ports/table.ts';
-export type { Gap, TelemetryEvent } from './core/telemetry/telemetry-event.ts';
+export type { Row } from './core/ports/store.ts';
+export type { KeyAttribute, KeyValue, PrimaryKey } from './core/ports/table.ts';
+export type {
+  Gap,
+  JobFields,
+  MessageFields,
+  TelemetryEvent,
+} from './core/telemetry/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
+export type { RowValue } from './core/values/dynamodb-json.ts';
 export { LongDecimal } from './core/values/dynamodb-number.ts';
 export type { Json } from './core/values/json.ts';
 export type { Schema } from './core/values/schema.ts';

@@ -36,6 +36,9 @@ export const offsets = (response: lk.KafkaBatchResponse) => response.batchItemFa
 export const readAll = <T extends lk.Table>(tables: lk.Tables) => tables.scan<T>(table as never);
 export const setUp = ({ clock, tables, jobs, faults, triggeredFaults }: LocalEnvironment) =>
   ({ clock, tables, jobs, frozen: faults.freeze({ at: 'complete', when: 'before' }), triggered: triggeredFaults() });
+export const spread = async (local: LocalEnvironment) =>
+  ({ ...local, events: local.events(job), failed: local.telemetry('job-failed'), done: local.telemetry('message-done'), idle: await local.runUntilIdle() });
+export const fetched = lk.fifoHandler({ schema: input, handle: async () => input as unknown });
 declare const postgres: Postgres<object>;
 export const once = postgres.handleOnce('once', async () => {});
 export const withPostgres = lk.defineConfig({ postgres, jobs: [job] });
