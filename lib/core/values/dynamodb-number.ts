@@ -39,6 +39,7 @@ export class LongDecimal {
   }
 }
 
+/** A value that DynamoDB stores as a number. */
 export type Numeric = number | bigint | LongDecimal;
 
 export function isNumeric(value: unknown): value is Numeric {

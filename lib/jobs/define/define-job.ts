@@ -196,6 +196,7 @@ type HasCandidate<Returned> =
     ? false
     : IsCandidate<Returned> | IsCandidate<Returned[keyof Returned]>;
 
+/** Whether `T` is a file of `job.writeFile`, or a list of them. */
 type IsCandidate<T> = T extends readonly (infer Item)[] ? IsOneCandidate<Item> : IsOneCandidate<T>;
 
 /** The first test keeps `any` from counting as a candidate. */
