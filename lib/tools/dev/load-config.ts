@@ -6,6 +6,7 @@ import { fatal } from '../../core/failures/failure.ts';
 import { type Config, defineConfig } from '../../plan/config/config.ts';
 import { findFile } from '../../plan/entries.ts';
 import type { Wrap } from '../../queues/wrap.ts';
+import { startTsx } from './start-tsx.ts';
 
 const configFileNames: readonly string[] = ['ts', 'mts', 'js', 'mjs'].map(
   (extension) => `lanekeeper.config.${extension}`,
@@ -67,8 +68,7 @@ async function importDefault(file: URL): Promise<unknown> {
 
 async function importFile(file: URL): Promise<{ readonly default?: unknown }> {
   const tsx = findTsx(file);
-  // Importing tsx makes it compile all files that are loaded afterwards.
-  if (tsx !== undefined) await import(pathToFileURL(tsx).href);
+  if (tsx !== undefined) await startTsx(tsx, file);
   try {
     return await import(file.href);
   } catch (cause) {

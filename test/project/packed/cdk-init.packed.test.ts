@@ -110,6 +110,21 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
     expect(await project.shell('CDK_VALIDATION=false npm test')).toMatch(/Tests: +2 passed/);
   });
 
+  it('loads the decorators of a package beside the project in dev', async () => {
+    const config = project.readFile('lanekeeper.config.ts');
+    onTestFinished(() => void project.writeFile('lanekeeper.config.ts', config));
+    project.writeFile(
+      '../core/order.ts',
+      `const column = (target: object, name: string) => console.log(target.constructor.name, name);
+      export class Order { @column total = 0; }`,
+    );
+    project.writeFile('lanekeeper.config.ts', `import '../core/order';${config}`);
+
+    await using dev = project.startDev();
+
+    await dev.waitForOutput(/Order total/);
+  });
+
   it('lets a bundled app submit its job to dev', async () => {
     await using dev = project.startDev();
     await project.shell(
