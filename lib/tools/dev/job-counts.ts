@@ -1,4 +1,5 @@
 import type { Store } from '../../core/ports/store.ts';
+import type { ErrorPartition } from '../../jobs/row/errors.ts';
 import { formatCount } from '../operations/format.ts';
 import { itemsPerShard, readDue, readErrors } from '../operations/jobs/indexes.ts';
 import { joinSections, type Section } from '../operations/section.ts';
@@ -11,18 +12,15 @@ export async function formatJobCounts(store: Store, names: readonly string[]): P
     if (jobs.kind === 'failed') return [`? ${many}`];
     return jobs.value.length === 0 ? [] : [formatCount(jobs, one, many)];
   }
-  const countErrors = (partition: 'retrying' | 'failed') =>
-    count(
-      names.map((name) => readErrors(store, name, partition, { perShard })),
-      partition,
-    );
+  const read = (partition: ErrorPartition) =>
+    names.map((name) => readErrors(store, name, partition, { perShard }));
   const parts = await Promise.all([
     count(
       names.map((name) => readDue(store, `run#${name}`, perShard)),
       'queued or running',
     ),
-    countErrors('retrying'),
-    countErrors('failed'),
+    count(read('retrying'), 'retrying'),
+    count([...read('failed'), ...read('expected')], 'failed'),
     count([readDue(store, 'blocked', perShard)], 'blocked group', 'blocked groups'),
   ]);
   return parts.flat().join(', ') || 'no job is running';
