@@ -10,10 +10,11 @@ import { loadExample } from './examples.ts';
 /** Loads the example with a stand-in for Sentry. `fail` throws a new error each time. */
 function prepare() {
   const thrown: Error[] = [];
-  const reported: unknown[] = [];
+  // Sentry ignores an error object that it has already captured.
+  const reported = new Set<unknown>();
   const sentry = {
     init() {},
-    captureException: (error: unknown) => reported.push(error),
+    captureException: (error: unknown) => reported.add(error),
     wrapHandler: (handler: unknown) => handler,
   };
   const { default: wrap, observe } = loadExample<{ default: Wrap; observe: Observer }>(
@@ -35,7 +36,7 @@ function prepare() {
   }
   function expectReportsAndLine(kind: string): void {
     expect(thrown.length).toBeGreaterThan(1);
-    expect(reported.filter((error) => error instanceof RangeError)).toEqual(thrown);
+    expect([...reported]).toEqual(thrown);
     expect(write).toHaveBeenCalledWith(expect.stringContaining(`"kind":"${kind}"`));
   }
   return { wrap, observe, fail, expectReportsAndLine };
