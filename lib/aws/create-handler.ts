@@ -33,7 +33,10 @@ export function createHandler(
   const createLocalHandler = findLocalCreator();
   // `startLocal` and `dev` show failures in their own way, so they leave out the default log lines.
   if (createLocalHandler)
-    return createLocalHandler(backend.observe === consoleObserver ? undefined : backend.observe);
+    return createLocalHandler(
+      definition,
+      backend.observe === consoleObserver ? undefined : backend.observe,
+    );
 
   const handler = createHandlerOn(definition, backend);
   const mistake = findWrongEntry(definition);

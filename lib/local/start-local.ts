@@ -23,6 +23,7 @@ import { requireOwnDatabase } from '../postgres/database.ts';
 import type { Consumer, Queue } from '../queues/definition.ts';
 import type { Wrap } from '../queues/wrap.ts';
 import { assembleParts, type LocalParts, type QueueWorker } from './assemble.ts';
+import { QueueMapping } from './compute/queue-mapping.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';
 import { findScheduleDueTime, startRules } from './compute/rules.ts';
 import type { Faults, TriggeredFault } from './faults/faults.ts';
@@ -318,10 +319,18 @@ function describePendingMessages(
   if (messages.length === 0)
     return mapping.isIdle() ? [] : [`queue ${queue.name}: a batch is running`];
   const failures = describeLastFailures(telemetry);
+  const thrown = mapping instanceof QueueMapping ? describeThrown(mapping.lastError) : '';
   return messages.map(({ id, group, receiveCount, lineage }) => {
-    const text = `queue ${queue.name}: a message of group ${group}, received ${receiveCount} times${failures.get(id) ?? ''}`;
+    const text = `queue ${queue.name}: a message of group ${group}, received ${receiveCount} times${failures.get(id) ?? thrown}`;
     return isRecursiveLoop(queue, lineage) ? `${text}. ${recursiveLoopAdvice}` : text;
   });
+}
+
+/** It shows the error's fields but no frames, because middy keeps the real reason in `cause.data`. */
+function describeThrown(error: unknown): string {
+  if (error === undefined) return '';
+  const text = inspect(error, { depth: 3 }).replaceAll(/\n +at .*[^\n {,]/g, '');
+  return `. The last invocation failed with ${text.replaceAll(/\s+/g, ' ')}`;
 }
 
 /** Describes the last failure of each message, by message id. */

@@ -17,7 +17,7 @@ export type Wrap = (
 ) => (event: SQSEvent, context: Context, ...noCallback: never[]) => unknown;
 
 /** @param observe - the observer that the user has given to `onAws` */
-type CreateLocalHandler = (observe: Observer | undefined) => SqsHandler;
+type CreateLocalHandler = (definition: Definition, observe: Observer | undefined) => SqsHandler;
 
 /** It is a field of `globalThis`, because `wrap` may load another copy of lanekeeper, such as the CommonJS build. */
 const creatorField = Symbol.for('lanekeeper.createLocalHandler');
@@ -34,7 +34,8 @@ export function wrapLocally(
   create: (backend: Backend) => SqsHandler,
 ): Handler<SQSEvent, unknown> {
   let isCreated = false;
-  const createLocalHandler: CreateLocalHandler = (own) => {
+  const createLocalHandler: CreateLocalHandler = (passed, own) => {
+    checkSameDefinition(definition, passed);
     isCreated = true;
     const observe = own ? combineObservers(own, backend.observe) : backend.observe;
     return create(overrideBackend(backend, { observe }));
@@ -54,6 +55,17 @@ export function wrapLocally(
   } finally {
     Reflect.deleteProperty(globalThis, creatorField);
   }
+}
+
+/** A local worker runs the config's definition, so with another one it would differ from the deployed function. */
+function checkSameDefinition(given: Definition, passed: Definition): void {
+  const [expected, actual] = [[given].flat(), [passed].flat()];
+  if (expected.length === actual.length && expected.every((each) => actual.includes(each))) return;
+  const names = expected.map(({ name }) => `"${name}"`).join(', ');
+  throw fatal(
+    'config-invalid',
+    `wrap got ${names}, but passed another definition to createHandler. Pass on its argument, and list the definition that should run in the config`,
+  );
 }
 
 /** Returns `undefined` unless {@link wrapLocally} is running. */

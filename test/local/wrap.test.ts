@@ -3,7 +3,13 @@ import type { Context } from 'aws-lambda';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { createHandler, onAws } from '../../lib/aws/index.ts';
-import { type Definition, defineConsumer, defineJob, defineQueue } from '../../lib/index.ts';
+import {
+  type Definition,
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  minutes,
+} from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 
 const addSecret = (definition: Definition) =>
@@ -92,6 +98,33 @@ describe('a test with wrap', () => {
   });
 
   it.each([
+    ['lambda', /Failed to resolve internal values .*Error: no such secret/],
+    ['container', /Failed to resolve internal values/],
+  ] as const)(
+    'names the error of middleware that keeps a job from starting, on %s',
+    async (runOn, reason) => {
+      const wrap = (definition: Definition) =>
+        addSecret(definition).before(() => {
+          throw new Error('Failed to resolve internal values', {
+            cause: { data: [new Error('no such secret')] },
+          });
+        });
+      await using local = await startLocal({ jobs: [render], wrap, runOn });
+
+      await local.jobs.submit(render, request);
+
+      expect(await local.runUntilIdle({ timeout: minutes(5) })).toEqual({
+        kind: 'timed-out',
+        waiting: expect.arrayContaining([expect.stringMatching(reason)]),
+      });
+    },
+  );
+
+  it.each([
+    [
+      'got "render", but passed another definition',
+      () => createHandler(defineJob({ name: 'render', input: z.null(), async run() {} })),
+    ],
     ['returned without calling createHandler', () => async () => {}],
     [
       'returned [object Promise] instead of a handler',

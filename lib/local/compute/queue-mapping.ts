@@ -27,6 +27,8 @@ const backoffDuration = seconds(30);
  * successful messages. Failed messages return when their visibility timeout ends.
  */
 export class QueueMapping {
+  /** Why the last invocation has failed, if it has. No telemetry event has an error that middleware throws. */
+  lastError: unknown;
   readonly #settings: QueueMappingSettings;
   readonly #alarms: AlarmSet;
   readonly #unsubscribe: () => void;
@@ -96,7 +98,9 @@ export class QueueMapping {
       const response = await lambda.invoke({ Records: records.map((record) => ({ ...record })) });
       const failedIds = findFailedMessageIds(response, records);
       this.#deleteMessages(records.filter(({ messageId }) => !failedIds.has(messageId)));
-    } catch {
+      this.lastError = undefined;
+    } catch (error) {
+      this.lastError = error;
       const backoffEnd = addDuration(clock.now(), backoffDuration);
       this.#backoffUntil = backoffEnd;
       this.#alarms.add(backoffEnd, () => this.#schedulePoll());
