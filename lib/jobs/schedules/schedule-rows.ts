@@ -13,13 +13,16 @@ export interface ScheduleRow extends Timing {
   /** The last tick that was submitted. The key of its job follows from it. */
   readonly lastTick?: Instant;
   readonly skippedTicks?: number;
-  /** For operators: the latest series of ticks that were skipped although the user had not asked for that. */
-  readonly lost?: {
-    readonly first: Instant;
-    readonly last: Instant;
-    readonly skippedAt: Instant;
-    readonly reason: 'late' | 'input-invalid';
-  };
+  /** For operators: the latest losses, oldest first. */
+  readonly lost?: readonly LostTicks[];
+}
+
+/** Consecutive ticks that were skipped although the user had not asked for that, with the timing that they had. */
+export interface LostTicks extends Timing {
+  readonly first: Instant;
+  readonly last: Instant;
+  readonly skippedAt: Instant;
+  readonly reason: 'late' | 'input-invalid';
 }
 
 /** The partition of the table `messages` that has the rows of all schedules. */

@@ -137,6 +137,9 @@ async function performStep(position: Position, step: ScheduleStep): Promise<void
     : skipTicks(position, [time], 'input-invalid');
 }
 
+/** Keeps a schedule's row small, because each tick writes it. */
+const maxLosses = 5;
+
 async function skipTicks(
   position: Position,
   ticks: readonly Instant[],
@@ -146,9 +149,12 @@ async function skipTicks(
   const { run, schedule, row } = position;
   const { observe, clock } = run.engine;
   const count = ticks.length;
-  const first = row?.lost && row.lost.last === row.handledUntil ? row.lost.first : ticks[0];
-  const last = ticks.at(-1);
-  const loss = reason !== 'overlap' && { lost: { first, last, skippedAt: clock.now(), reason } };
+  const { cron, timeZone } = schedule;
+  const continued = row?.lost?.find(({ last }) => last === row.handledUntil);
+  const earlier = row?.lost?.filter((each) => each !== continued) ?? [];
+  const [first, last] = [continued?.first ?? ticks[0], ticks.at(-1)];
+  const latest = { cron, timeZone, first, last, skippedAt: clock.now(), reason };
+  const loss = reason !== 'overlap' && { lost: [...earlier, latest].slice(-maxLosses) };
   const change = { set: { handledUntil: last, ...loss }, add: { skippedTicks: count } };
   const result = await tryCommit(run.engine, [buildMove(position, change)], run.engine.scope);
   // After a lost response, the write may have been refused because its first send succeeded.

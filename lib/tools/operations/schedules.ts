@@ -7,6 +7,7 @@ import { createJobId, hasEnded, type JobRow } from '../../jobs/row/job-row.ts';
 import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
 import { findNextTick, type Timing } from '../../jobs/schedules/schedule.ts';
 import {
+  type LostTicks,
   parseScheduleRow,
   type ScheduleRow,
   scheduleRowKey,
@@ -38,8 +39,8 @@ export interface ScheduleView {
     | undefined;
   /** Whether it skips its runs because that job has not finished. */
   readonly isSkipping: boolean;
-  /** The runs that it has lost recently, with the key of the last one. Submitting a job with that key removes this. */
-  readonly lost: (NonNullable<ScheduleRow['lost']> & { readonly key: string }) | undefined;
+  /** Its oldest recent loss, from the first run that nobody has submitted since, with that run's key. */
+  readonly lost: (LostTicks & { readonly key: string }) | undefined;
 }
 
 /** A lost run has no job that an operator could cancel. So it needs attention only for this time, which covers a long weekend. */
@@ -96,7 +97,7 @@ function reportLostRuns(source: JobSource, { id, job: name, lost }: ScheduleView
     name,
     happenedAt: lost.skippedAt,
     title: say`The schedule ${id} has lost its ${runs}`,
-    detail: say`${cause} If the work is still needed, submit it with the key ${code(key)}. Otherwise this is shown for ${formatAge(lostRunsShownFor)}.`,
+    detail: say`${cause} If the work is still needed, submit ${first === last ? 'it' : 'each run, the first'} with the key ${code(key)}. Otherwise this is shown for ${formatAge(lostRunsShownFor)}.`,
     link: { label: 'Open schedules', to: { kind: 'schedules' } },
     command: formatCommand(source, 'jobs submit', [name, key], { input: 'JSON' }),
   };
@@ -148,10 +149,15 @@ async function findLostRuns(
   { store, clock }: Pick<JobSource['backend'], 'store' | 'clock'>,
   job: string,
   name: string,
-  lost: ScheduleRow['lost'],
+  losses: readonly LostTicks[] = [],
 ): Promise<ScheduleView['lost']> {
-  if (lost === undefined || elapsed(lost.skippedAt, clock.now()) > lostRunsShownFor)
-    return undefined;
-  const key = formatJobKey({ name }, lost.last);
-  return (await readWellFormedJob(store, createJobId(job, key))) ? undefined : { ...lost, key };
+  for (const lost of losses) {
+    if (elapsed(lost.skippedAt, clock.now()) > lostRunsShownFor) continue;
+    for (let tick = lost.first; tick <= lost.last; tick = findNextTick(lost, tick)) {
+      const key = formatJobKey({ name }, tick);
+      if (!(await readWellFormedJob(store, createJobId(job, key))))
+        return { ...lost, first: tick, key };
+    }
+  }
+  return undefined;
 }

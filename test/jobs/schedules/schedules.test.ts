@@ -161,12 +161,16 @@ describe('a schedule', () => {
       handledUntil: toInstant('05:00'),
       lastTick: toInstant('05:00'),
       skippedTicks: 3,
-      lost: {
-        first: toInstant('01:00'),
-        last: toInstant('03:00'),
-        skippedAt: toInstant('05:00'),
-        reason: 'late',
-      },
+      lost: [
+        {
+          cron: '0 * * * *',
+          timeZone: 'UTC',
+          first: toInstant('01:00'),
+          last: toInstant('03:00'),
+          skippedAt: toInstant('05:00'),
+          reason: 'late',
+        },
+      ],
     });
     expect(listKinds(backend).toSorted()).toEqual([
       'job-submitted',

@@ -60,6 +60,29 @@ describe('a schedule', () => {
     expect(await checkSchedules(source)).toEqual([]);
   });
 
+  it.each([
+    ['in a row', 24],
+    ['with a good one between them', 48],
+  ])('offers each of two lost runs %s', async (_, gap) => {
+    await using shop = startShop();
+    const { local, source } = shop;
+    const first = local.clock.now() + minutes(30);
+    await local.clock.advance(minutes(2));
+    for (const wait of [gap, 3]) {
+      local.faults.outage('timer', hours(2));
+      await local.clock.advance(hours(wait));
+    }
+
+    for (const tick of [first, first + hours(gap)]) {
+      const key = `nightly/${new Date(tick).toISOString()}`;
+      expect(await checkSchedules(source)).toMatchObject([
+        { command: expect.stringContaining(key) },
+      ]);
+      await local.jobs.submit(report, { key, input: {} });
+    }
+    expect(await checkSchedules(source)).toEqual([]);
+  });
+
   it('needs attention if it is overdue, unless it was removed from the config', async () => {
     await using shop = startShop();
     await shop.local.clock.advance(minutes(2));
