@@ -5,6 +5,7 @@ import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
+import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';
 import type { JobDetails } from '../../../lib/tools/operations/jobs/views.ts';
 import {
   denyReads,
@@ -192,6 +193,8 @@ describe('the sentence on a job', () => {
     expect(toWords(sentence)).toContain(
       'The config no longer has the job payout, so nothing will run it.',
     );
+    const { jobs } = await readJobs({ ...source, catalog }, { name: 'payout' });
+    expect(toWords(requireValue(jobs)[0]?.activity)).toContain('nothing will run it');
     expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
   });
 

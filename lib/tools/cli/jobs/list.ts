@@ -1,7 +1,7 @@
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatDistance, formatKey } from '../../operations/format.ts';
 import { selectJobs } from '../../operations/jobs/actions/select.ts';
-import { summarizeJob } from '../../operations/jobs/state.ts';
+import { summarizeListedJob } from '../../operations/jobs/state.ts';
 import type { JobSummary } from '../../operations/jobs/views.ts';
 import { formatText } from '../../operations/text.ts';
 import { defineCommand, parseInteger } from '../command.ts';
@@ -28,7 +28,7 @@ At --limit it has the newest jobs, unless you ask for a status of unfinished job
       if (rows.push(job) > limit) break;
 
     const now = source.backend.clock.now();
-    const jobs = rows.slice(0, limit).map((job) => summarizeJob(job, now));
+    const jobs = rows.slice(0, limit).map((job) => summarizeListedJob(source, job, now));
     jobs.sort((a, b) => a.changedAt - b.changedAt);
     printList(jobs.map(toJobJson), jobs.length > 0 ? formatJobs(jobs, now) : ['no jobs found']);
     if (rows.length > limit)

@@ -21,7 +21,7 @@ import type { JobSource } from '../source.ts';
 import type { JobTab } from '../text.ts';
 import { itemsPerShard, queryRows } from './indexes.ts';
 import { readRows } from './rows.ts';
-import { summarizeJob } from './state.ts';
+import { summarizeListedJob } from './state.ts';
 import type { JobsQuery, JobsView } from './views.ts';
 
 /** The partitions of an index that have the jobs of a query. */
@@ -69,7 +69,7 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
   try {
     const { jobs, ...page } = await readJobPage(source, query);
     const now = source.backend.clock.now();
-    const summaries = jobs.map((job) => summarizeJob(job, now));
+    const summaries = jobs.map((job) => summarizeListedJob(source, job, now));
     return { jobs: found(summaries, page.next !== undefined), order, ...page };
   } catch (error) {
     return {

@@ -54,6 +54,12 @@ export function summarizeJob(job: JobRow, now: Instant): JobSummary {
   };
 }
 
+/** For the list of jobs, which can show those of a name that is no longer deployed. */
+export function summarizeListedJob(source: JobSource, job: JobRow, now: Instant): JobSummary {
+  const summary = summarizeJob(job, now);
+  return { ...summary, activity: describeRemoval(source, job) ?? summary.activity };
+}
+
 export function describeState(job: JobRow, now: Instant): State {
   if (job.erasedAt !== undefined) {
     const ending = job.status === 'cancelled' ? 'was cancelled' : `has ${job.status}`;
