@@ -50,6 +50,8 @@ export interface MetricDimensions {
 export const thresholds = {
   /** Since the first of the failed attempts of a job or a message. */
   failing: minutes(10),
+  /** Without a fault, after which the alarm `Failing` clears. */
+  quiet: minutes(45),
   /** Since a job was due. The timer runs every minute, so by then it is behind or has stopped. */
   overdue: minutes(5),
   /** The age of a job behind which its schedule skips a run. */

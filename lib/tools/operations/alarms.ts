@@ -1,4 +1,5 @@
-import { elapsed, hours } from '../../core/time.ts';
+import { thresholds } from '../../core/telemetry/metric-names.ts';
+import { elapsed, hours, minutes } from '../../core/time.ts';
 import { formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { narrowCatalog } from './catalog.ts';
@@ -70,7 +71,7 @@ function reportAlarm(
     Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why. Otherwise, search the timer's log for "job-overdue".`,
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
-  const delay = kind === 'Failing' ? '45 minutes' : '30 minutes';
+  const delay = kind === 'Failing' ? `${thresholds.quiet / minutes(1)} minutes` : '30 minutes';
   const detail = say`It began at ${time(since)}. If its cause is over, it clears within ${delay}. If not, ${advice ?? `this still holds: ${meaning}`}`;
   return { kind: 'alarm', title, detail };
 }

@@ -200,6 +200,15 @@ describe('the overview', () => {
     ]);
   });
 
+  it('says how long the alarm Failing takes to clear', async () => {
+    const { local, source } = startProject();
+    const alarm = { name: 'shop/payout/Failing', description: '', since: local.clock.now() };
+
+    const { alerts } = await readOverview({ ...source, readAlarms: async () => [alarm] });
+
+    expect(toWords(alerts[0]?.detail)).toContain('it clears within 45 minutes');
+  });
+
   it('adds each firing alarm that nothing else explains', async () => {
     const { local, source, submit } = startProject();
     await submit('blocked', 'fail');
