@@ -203,7 +203,7 @@ describe('a job that crashes too often', () => {
     expect(local.events(parent)).toMatchObject([{ data: { code: 'child-failed' } }]);
   });
 
-  it('leaves no file, and is deleted after its retention', async () => {
+  it('leaves no file, and stays failed beyond its retention', async () => {
     const call = defineJob({
       name: 'call',
       input: task,
@@ -221,7 +221,7 @@ describe('a job that crashes too often', () => {
     for await (const key of local.backend.bucket.list('results/')) expect.fail(`${key} is left`);
 
     await local.clock.advance(days(7));
-    expect(await describeJob(local, call, 'ada-0')).toBeUndefined();
+    expect(await describeJob(local, call, 'ada-0')).toBe('failed');
   });
 });
 

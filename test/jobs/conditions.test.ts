@@ -210,7 +210,7 @@ const writes: readonly [string, JobRow, () => Write, readonly (keyof typeof chan
     operate({ kind: 'erase', reason: 'requested' }, failed),
     [...unchanged, 'received'],
   ],
-  ['an expiry', failed, () => buildExpiryWrite(failed, now), [...unchanged, 'received']],
+  ['an expiry', failed, () => buildExpiryWrite(failed, now), unchanged],
   [
     'the mark of a follow-up',
     unpublished,

@@ -151,6 +151,8 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
    * already finished, run `lanekeeper reindex`. A replay leaves deleted jobs out, so a projection that you rebuild
    * lacks them.
    *
+   * A job that has failed unexpectedly stays until you retry, cancel or erase it.
+   *
    * @default jobs are kept forever
    */
   readonly retention?: Duration;

@@ -135,7 +135,8 @@ function findDueOfEndedJob(job: JobRow, retention: Duration | undefined): Change
   if (job.expiredAt !== undefined) return dueIn('clean', job, job.expiredAt);
   if (job.mayHaveOrphans) return dueIn('clean', job, findNextSweep(job));
   const nothingDue = { dueKey: undefined, dueAt: undefined };
-  if (retention === undefined) return nothingDue;
+  // Deleting an unexpected failure would hide work that was never done, and lose the notifications that it keeps.
+  if (retention === undefined || awaitsOperator(job)) return nothingDue;
   if (needsSweeperToExpire(job)) return dueIn('clean', job, job.changedAt + retention);
   return { ...nothingDue, ttl: timeToLive(job.changedAt, retention) };
 }
@@ -148,11 +149,10 @@ function findNextSweep({ sweptAt, leaseUntil, changedAt }: JobRow): number {
 
 /**
  * Whether the sweeper must delete the job, instead of DynamoDB's time to live. That is free, but deletes only the row.
- * It would leave the job's objects in S3 and its batches behind, or delete a child that its parent still needs. And a
- * job that awaits an operator can get a notification at any time, which must not vanish unseen.
+ * It would leave the job's objects in S3 and its batches behind, or delete a child that its parent still needs.
  */
 function needsSweeperToExpire(job: JobRow): boolean {
   const hasInputObject = job.inputKey !== undefined || job.originalInputHash !== undefined;
   const hasFamily = job.parent !== undefined || listAwaitedChildren(job).length > 0;
-  return hasInputObject || hasFamily || awaitsOperator(job) || listNeededKeys(job).length > 0;
+  return hasInputObject || hasFamily || listNeededKeys(job).length > 0;
 }

@@ -12,6 +12,7 @@ import {
 } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
 import { buildExpiryWrite } from '../../../lib/jobs/maintenance/retention.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { dueIn } from '../../../lib/jobs/row/due.ts';
@@ -84,6 +85,38 @@ describe('a job with a retention', () => {
     expect(await local.jobs.get(report, 'waits')).toMatchObject({ status: 'waiting' });
     expect(await local.jobs.get(report, 'fails')).toMatchObject({ status: 'failed' });
   });
+
+  it.each(['retry', 'cancel', 'erase'] as const)(
+    'outlives a reindex and its parent after an unexpected failure, until "jobs %s"',
+    async (action) => {
+      const buggy = defineReport({
+        retry: { maxAttempts: 1 },
+        async run(job) {
+          if (job.generation === 1) throw new TypeError('a bug');
+        },
+      });
+      const parent = defineJob({
+        name: 'parent',
+        input: v.null(),
+        retention: days(1),
+        uses: [buggy],
+        async run(job) {
+          await job.all('reports', buggy, [{ key: 'a', input: '' }], { allowFailures: true });
+        },
+      });
+      await using local = await startLocal({ jobs: [parent, buggy] });
+      await local.jobs.submit(parent, { key: 'p', input: null });
+      await local.clock.advance(days(4));
+      expect(await reindexJobs(local.backend)).toMatchObject({ jobs: 1, updatedJobs: 0 });
+      expect(await local.jobs.get(buggy, 'a')).toMatchObject({ status: 'failed' });
+
+      if (action === 'erase') await eraseJob(local.backend, id, { reason: 'requested' });
+      else await local.jobs[action](buggy, 'a');
+      await local.clock.advance(days(4));
+
+      for await (const { pk } of local.backend.store.scan('jobs')) expect.fail(`${pk} is left`);
+    },
+  );
 
   it('frees its key for a new job, whose event has another id', async () => {
     await using local = await startLocal({ jobs: [report] });

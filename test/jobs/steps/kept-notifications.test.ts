@@ -74,10 +74,15 @@ describe.each(['before', 'after'])('a payment that arrives %s a bug fails its jo
     expect(JSON.stringify(local.row('jobs', jobRowKey(local.id)))).not.toContain('ada@');
   });
 
-  it('is refunded before the job is deleted after its retention', async () => {
+  it('is kept beyond the retention, which begins when the job is cancelled', async () => {
     await using local = await failPaidOrder(paid);
-
     await local.clock.advance(days(5));
+    expect(local.listEffects()).toEqual([]);
+
+    await local.jobs.cancel(local.order, 'a');
+    await local.clock.advance(hours(23));
+    expect(await local.jobs.get(local.order, 'a')).toMatchObject({ status: 'cancelled' });
+    await local.clock.advance(days(4));
 
     expect(local.listEffects()).toEqual(['refunded p']);
     expect(await local.jobs.get(local.order, 'a')).toBeUndefined();

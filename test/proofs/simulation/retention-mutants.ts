@@ -8,14 +8,14 @@ export const retentionMutants: Mutants = {
   'expiry-ignores-retry': [
     {
       file: retention,
-      find: 'buildUpdate(job, fields, when)',
+      find: 'buildUpdate(job, fields, unchangedConditions(job))',
       replace: 'buildUpdate(job, fields, [])',
     },
   ],
 
-  // A failed job expires although a notification has just arrived.
-  'expiry-ignores-notification': [
-    { file: retention, find: ', noNewNotification(job)]', replace: ']' },
+  // A job that a bug has failed expires before an operator has seen it.
+  'unexpected-failure-expires': [
+    { file: 'lib/jobs/row/due.ts', find: ' || awaitsOperator(job)', replace: '' },
   ],
 
   // A job expires while its event waits for the topic.

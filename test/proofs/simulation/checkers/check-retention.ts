@@ -6,12 +6,14 @@ import { getIncarnationPrefix } from '../../../../lib/jobs/row/row-format.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { toRecordedJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import type { Checker } from './checker.ts';
+import { hasFailedUnexpectedly } from './step-rules.ts';
 
 /** Checks that a job expires only after its end and its retention, and by its time to live only if it has no objects. */
 export function createExpiryChecker({ settings, clock }: LocalParts): Checker {
   const definitions = (settings.jobs ?? []).map(getDefinition);
 
   function checkTime(job: JobRow, time: number): string | undefined {
+    if (hasFailedUnexpectedly(job)) return `job ${job.id} expires although it awaits an operator`;
     const retention = definitions.find(({ name }) => name === job.name)?.retention ?? Infinity;
     if (hasEnded(job) && job.changedAt + retention <= time) return undefined;
     return `job ${job.id} expires before its retention is over`;

@@ -8,19 +8,19 @@ const useRetention: Action = { kind: 'use-retention', wait: minutes(1) };
 
 /** The write that expires a failed job arrives after an operator has retried it. */
 export function generateLateExpiry(pick: Picker): Workload {
-  // This job fails because of the bug.
-  const fields = { job: 'task', behaviour: 'with-writes', isLarge: true } as const;
-  const submit = { ...pick.submitAction('a', hours(25)), ...fields };
+  // Only an expected failure expires. Its draft is swept twice before that, which takes an hour more.
+  const fields = { job: 'task', behaviour: 'fail', isLarge: true } as const;
+  const submit = { ...pick.submitAction('a', hours(26)), ...fields };
   const retry = { kind: 'retry', job: submit.job, key: 'a', wait: minutes(10) } as const;
-  const thawAt = add(hours(25), minutes(pick.oneOf([2, 5, 70])));
+  const thawAt = add(hours(26), minutes(pick.oneOf([2, 5, 70])));
   return {
     actions: [useRetention, submit, retry, pick.jobAction(submit), idle(hours(2))],
     faults: [{ kind: 'freeze', target: { at: 'expire', when: 'before' }, thawAt }],
   };
 }
 
-/** A job that a bug has failed gets a notification, long before it expires or while the sweeper is expiring it. */
-export function generateNotifiedExpiry(pick: Picker): Workload {
+/** A job that a bug has failed gets a notification, before or after the time of its retention. */
+export function generateOldFailure(pick: Picker): Workload {
   const delay = pick.oneOf([1, 25]);
   const submit = {
     ...pick.submitAction('a', hours(delay)),
@@ -37,7 +37,7 @@ export function generateNotifiedExpiry(pick: Picker): Workload {
   };
   return {
     actions: [useRetention, submit, notify, pick.jobAction(submit)],
-    faults: [{ kind: 'freeze', target: { at: 'expire', when: 'before' }, thawAt: hours(25.1) }],
+    faults: [],
   };
 }
 

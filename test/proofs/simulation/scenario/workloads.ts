@@ -184,12 +184,10 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [
     1,
     (pick) =>
-      pick.boolean(0.6)
-        ? steps.generateNotifiedFailure(pick)
-        : retention.generateNotifiedExpiry(pick),
+      pick.boolean(0.6) ? steps.generateNotifiedFailure(pick) : retention.generateOldFailure(pick),
     'replacement-drops-notification',
     'kept-notification-released',
-    'expiry-ignores-notification',
+    'unexpected-failure-expires',
   ],
 ];
 
