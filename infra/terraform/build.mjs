@@ -7,7 +7,7 @@ await build({
   outfile: 'infra/terraform/dist/api/index.mjs',
   bundle: true,
   minify: true,
-keepNames: true,
+  keepNames: true,
   sourcemap: true,
   format: 'esm',
   platform: 'node',

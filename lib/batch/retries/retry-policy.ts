@@ -1,5 +1,6 @@
 import type { ClassifyError } from '../../core/failures/classify-error.ts';
 import { settingFailure } from '../../core/failures/failure.ts';
+import type { MessageContext } from '../../core/invocation/handler-context.ts';
 import {
   assertRules,
   type FunctionLimits,
@@ -7,7 +8,6 @@ import {
   unavailableRule,
 } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/resources.ts';
-import type { MessageContext } from '../../core/invocation/handler-context.ts';
 import type { SettingNames } from '../../core/setting-names.ts';
 import { type Duration, formatDuration, hours, min, minutes, seconds } from '../../core/time.ts';
 

@@ -105,14 +105,12 @@ describe('"Restore from a backup"', () => {
       await using local = started.local;
       const { store } = started.parts;
       const copyRows = (table: string) =>
-        store
-          .all(table)
-          .map(({ pk, sk, ...fields }) => ({
-            table,
-            key: { pk: String(pk), sk: String(sk) },
-            when: [],
-            fields,
-          }));
+        store.all(table).map(({ pk, sk, ...fields }) => ({
+          table,
+          key: { pk: String(pk), sk: String(sk) },
+          when: [],
+          fields,
+        }));
       await local.jobs.submit(payout, { key: 'old', input: null });
       await local.clock.advance(minutes(5));
       const backup = ['jobs', ...tables].flatMap(copyRows);
