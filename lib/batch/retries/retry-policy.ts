@@ -38,8 +38,8 @@ export interface RetrySettings {
    * `job.writeFile` and `jobs.submit`, wait without this limit.
    *
    * It counts from the first such error, and starts again after `retryLater`. Timeouts in a row are an outage too, but
-   * for at most an hour, and in a container only if the code stops at its signal. A job that stops there also has its
-   * 100 interruptions.
+   * for at most an hour, and in a container only if the code stops at its signal. A job's interruptions have
+   * their own limit.
    *
    * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` must be higher.
    *

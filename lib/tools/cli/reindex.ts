@@ -6,7 +6,7 @@ import { actionOptions, connect, withReadProgress } from './deployment.ts';
 export const reindex = defineCommand({
   options: { ...actionOptions },
   notes: `Run it after you have changed a retention, or restored rows of the jobs table. It scans that table once.
-Finished jobs that are older than their deployed retention are then deleted, which can't be undone.
+Finished jobs past their deployed retention, except unexpected failures, are then deleted. This can't be undone.
 The exit code is 1 if a row is malformed, or if two jobs run in one group or have the same slot.`,
   examples: ['--stack shop --dry-run'] as const,
   async run(shell, options) {

@@ -126,7 +126,7 @@ export function listUnreadNotifications(
  * 2. A consumer of the event finds the payment unread, and refunds it.
  * 3. An operator retries the order, which takes the payment and ships.
  *
- * So such a job is cancelled before it is erased or expires. That event tells the consumer that no retry will come.
+ * So such a job is cancelled before it is erased. That event tells the consumer that no retry will come.
  */
 export function keepsNotifications(job: JobRow): boolean {
   return awaitsOperator(job) && listUnreadNotifications(job).length > 0;
