@@ -3,7 +3,7 @@ import { minutes, type QueueContext } from 'lanekeeper';
 
 type Answer = ReturnType<QueueContext['retryLater']>;
 
-type End = 'done' | 'throw' | 'later' | 'null';
+type End = 'done' | 'throw' | 'later' | 'false';
 
 /** A message of a batch, and how its handler ends. */
 export interface PlannedMessage {
@@ -14,7 +14,7 @@ export interface PlannedMessage {
 export const ends: Record<End, (context: QueueContext) => Answer> = {
   done: () => undefined,
   later: ({ retryLater }) => retryLater({ after: minutes(1) }),
-  null: () => null as never,
+  false: () => false as never,
   throw: () => {
     throw new Error('no');
   },
@@ -22,7 +22,7 @@ export const ends: Record<End, (context: QueueContext) => Answer> = {
 
 const end = fc.oneof(
   { weight: 4, arbitrary: fc.constant<End>('done') },
-  { weight: 2, arbitrary: fc.constantFrom<End>('throw', 'later', 'null') },
+  { weight: 2, arbitrary: fc.constantFrom<End>('throw', 'later', 'false') },
 );
 
 /** Up to ten messages of up to four groups, in any order. They are numbered within their group. */
