@@ -13,7 +13,7 @@ import {
 
 const malformedWrites = [
   {
-    get put() {
+    get delete() {
       throw new TypeError('a bug');
     },
   },

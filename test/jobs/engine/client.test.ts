@@ -107,8 +107,8 @@ describe('jobs.list', () => {
 
     await local.jobs.list(report, { status: 'failed' }).toArray();
 
-    // One query for each of the 8 shards, and one read for each job.
-    expect(local.meter.requests).toBe(8 + 3);
+    // Expected and unexpected failures have 8 shards each. Each shard takes a query, and each job a read.
+    expect(local.meter.requests).toBe(2 * 8 + 3);
   });
 
   it('refuses an unknown status, and a group of a job that has none', async () => {
