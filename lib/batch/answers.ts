@@ -26,11 +26,9 @@ export type HandlerPromise<A = never> = Promise<
   OrNothing<A | IgnoredValue | readonly OrNothing<IgnoredValue | readonly unknown[]>[]>
 >;
 
-/**
- * Matches `Promise<unknown>`, as from `response.json()`, but no narrower promise such as `Promise<Error>`. The parameter is
- * a union of functions, so the compiler asks whether the promise's own callback fits it, and that must take `unknown`.
- */
+/** Matches `Promise<unknown>`, as from `response.json()`, but no narrower promise such as `Promise<Error>`. */
 export type UnknownPromise = Promise<unknown> & {
+  /** The parameter is a union, so the compiler asks whether the promise's own callback fits it. That must take `unknown`. */
   then(
     callback:
       | ((value: unknown) => unknown)
