@@ -14,9 +14,9 @@ import { type CountRun, countJob } from '../../support/count-job.ts';
 import { order } from './order-config.ts';
 
 /** Creates resources in the emulator, and a function that runs commands against them. */
-export async function createCliDeployment() {
+export async function createCliDeployment(jobs: object = { count: 'retentionDays=30' }) {
   const { backend, settings } = await createTestResources();
-  const env = { ...deploymentEnv(settings), LANEKEEPER_JOBS: '{"count":"retentionDays=30"}' };
+  const env = { ...deploymentEnv(settings), LANEKEEPER_JOBS: JSON.stringify(jobs) };
   const lanekeeper = (...args: readonly string[]) => runCli(args, { env });
   return { backend, settings, lanekeeper };
 }

@@ -10,7 +10,7 @@ const notifyFlags = [
 ];
 
 async function setUp() {
-  const { backend, lanekeeper } = await createCliDeployment();
+  const { backend, lanekeeper } = await createCliDeployment({ order: 'defaults' });
   const id = await createWaitingJob(backend, 'order-1');
   return {
     id,

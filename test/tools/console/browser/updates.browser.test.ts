@@ -13,12 +13,14 @@ describe('a page that updates itself', () => {
     const page = await openTab({ viewport: { width: 1360, height: 500 } });
     await page.goto(url + sceneAddresses.job);
     const panel = page.getByRole('region', { name: 'Details' });
-    await panel.getByText('upload: Attempt 6').waitFor();
+    // The delays between attempts are random, so their number changes with the scene.
+    const attempts = scene.local.telemetry('job-claimed').filter(({ key }) => key === '2026-11');
+    await panel.getByText(`upload: Attempt ${attempts.length}`).waitFor();
     await page.getByRole('button', { name: 'add-totals' }).click();
     await page.evaluate('scrollTo(0, 150)');
 
     await scene.local.clock.advance(minutes(30));
-    await page.getByRole('button', { name: 'Attempt 7' }).waitFor();
+    await page.getByRole('button', { name: `Attempt ${attempts.length + 1}` }).waitFor();
 
     expect(await panel.textContent()).toContain('1204400');
     expect(await page.locator(':focus').textContent()).toContain('add-totals');
