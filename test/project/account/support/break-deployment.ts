@@ -6,12 +6,10 @@ if (process.argv[1]?.endsWith('app/app.ts')) {
   App.prototype.synth = function (this: InstanceType<typeof App>) {
     App.prototype.synth = synth;
     const stack = Stack.of(this.node.findChild(this.node.getContext('name')));
-    let previous = stack.node.findChild('Jobs');
-    for (const id of ['FirstBus', 'SecondBus']) {
-      const bus = new events.CfnEventBus(stack, id, { name: `${stack.stackName}-bus` });
-      bus.node.addDependency(previous);
-      previous = bus;
-    }
+    const first = new events.CfnEventBus(stack, 'FirstBus', { name: `${stack.stackName}-bus` });
+    first.node.addDependency(stack.node.findChild('Jobs'));
+    // If the name were written out again, synthesis would already refuse it.
+    new events.CfnEventBus(stack, 'SecondBus', { name: first.ref });
     return this.synth();
   };
 }
