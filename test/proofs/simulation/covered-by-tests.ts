@@ -37,6 +37,12 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'result core/invocation/handler invocation': tracingTest,
   'result batch/telemetry message': tracingTest,
 
+  // It runs in no real Lambda process.
+  'result batch/end-process process-ended': [
+    'test/batch/end-process.slow.test.ts',
+    'never writes, and finished work is not repeated: %s',
+  ],
+
   // No consumer of it cleans up after a job.
   'result jobs/steps/read-step saved': readStepTest,
   'result jobs/steps/read-step failed': readStepTest,
@@ -50,6 +56,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'runs 2 of 100 queued jobs at once in a %s, and counts no failure',
   ],
   'result jobs/attempt/claim newer-code': rollbackTest,
+  'result jobs/attempt/job-handler retry': rollbackTest,
   'result jobs/attempt/claim newer-schema': [
     'test/jobs/attempt/job-handler.test.ts',
     'defers a command if a newer deployment wrote the job’s row, at generation %i',
