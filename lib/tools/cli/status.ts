@@ -1,3 +1,4 @@
+import { fatal } from '../../core/failures/failure.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
 import { hasPostgres } from '../operations/catalog.ts';
 import {
@@ -9,11 +10,13 @@ import {
 } from '../operations/format.ts';
 import { type Overview, readOverview, readStatus, type Status } from '../operations/overview.ts';
 import { countItems, listItems, mapSection, type Section } from '../operations/section.ts';
+import type { Source } from '../operations/source.ts';
 import { formatText } from '../operations/text.ts';
 import { configOption, defineCommand } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { unknownNameError } from './errors.ts';
 import { formatGaps, formatTable, formatTimeAndDistance, joinParagraphs } from './format.ts';
+import { hasJobs } from './jobs/arguments.ts';
 import { addChecks } from './jobs/submit.ts';
 
 export const status = defineCommand({
@@ -32,11 +35,7 @@ export const status = defineCommand({
       await connect(shell, options),
       options.config,
     );
-    const known = new Set(
-      [...source.catalog.jobs, ...source.catalog.queues].map((each) => each.name),
-    );
-    if (name !== undefined && !known.has(name))
-      throw unknownNameError('job or queue', name, [...known]);
+    if (name !== undefined) await checkName(source, name);
     const details = name === undefined ? undefined : await readStatus(source, name);
     const overview = details ?? (await readOverview(source));
     const alerts = overview.alerts.map(({ kind, name, title, detail, command }) => {
@@ -59,6 +58,17 @@ export const status = defineCommand({
     return alerts.length === 0 ? 'succeeded' : 'failed';
   },
 });
+
+async function checkName(source: Source, name: string): Promise<void> {
+  const { jobs, queues } = source.catalog;
+  const known = new Set([...jobs, ...queues].map((each) => each.name));
+  if (known.has(name)) return;
+  if (!(await hasJobs(source, name))) throw unknownNameError('job or queue', name, [...known]);
+  throw fatal(
+    'name-unknown',
+    `the config no longer has the job "${name}", so nothing runs its unfinished jobs. "lanekeeper jobs list ${name}" shows them`,
+  );
+}
 
 /** Without the config, the overview still shows everything else, and says that it could not read PostgreSQL. */
 async function addDatabase(deployment: Deployment, config: string | undefined) {
@@ -114,15 +124,15 @@ function formatTotal(section: Section<number | null>): string {
 
 function formatDetails({ failures, groups, schedules }: Status, now: Instant) {
   const { failed, expected, retrying, messages } = failures;
-  const errorRows = Object.entries({ failed, retrying, 'failed, expected': expected }).flatMap(
-    ([status, errors]) =>
-      listItems(errors).map(({ errorId, count, first, last, message }) => ({
-        error: errorId,
-        jobs: `${formatNumber(count)} ${status}`,
-        first: formatDistance(first, now),
-        last: status === 'retrying' ? undefined : formatDistance(last, now),
-        message,
-      })),
+  const byStatus = { failed, retrying, 'failed as expected in 24 h': expected };
+  const errorRows = Object.entries(byStatus).flatMap(([status, errors]) =>
+    listItems(errors).map(({ errorId, count, first, last, message }) => ({
+      error: errorId,
+      jobs: `${formatNumber(count)} ${status}`,
+      first: formatDistance(first, now),
+      last: status === 'retrying' ? undefined : formatDistance(last, now),
+      message,
+    })),
   );
   const messageRows = listItems(messages).map((each) => ({
     group: each.group,

@@ -77,11 +77,21 @@ describe('lanekeeper status', () => {
     expect((await lanekeeper('status')).stdout).toMatch(/FAILED UNEXPECTEDLY\npayout .* 0\n/);
   });
 
+  it('points to the jobs of a name that a rollback has removed', async () => {
+    const { source, submit } = startProject();
+    await submit('a', 'sleep');
+    const catalog = { jobs: source.catalog.jobs.slice(1), queues: [] };
+
+    const { stderr } = await createCli({ ...source, catalog })('status payout');
+
+    expect(stderr).toMatch(/no longer has the job "payout".*lanekeeper jobs list payout/);
+  });
+
   it('adds the errors and groups of one name, and lists the names for an unknown one', async () => {
     const { lanekeeper } = await blockGroups();
 
     expect((await lanekeeper('status payout')).stdout).toMatch(
-      /\niban-rejected\.\w+ +1 failed, expected .*\nada +stuck +1 /s,
+      /\niban-rejected\.\w+ +1 failed as expected in 24 h .*\nada +stuck +1 /s,
     );
     expect((await lanekeeper('status webhooks')).stdout).toMatch(/\ncust-2 +RangeError .*too long/);
     expect(await lanekeeper('status payuot')).toMatchObject({

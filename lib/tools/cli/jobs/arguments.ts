@@ -43,10 +43,14 @@ export async function findJob(
 /** A name that was removed from the config is accepted while it has jobs, so that they can be cancelled. */
 export async function checkJobName(source: Source, name: string): Promise<void> {
   const known = source.catalog.jobs.map((job) => job.name);
-  if (known.includes(name)) return;
-  if (source.backend.store.knows(tables.jobs))
-    for await (const _job of selectJobs(source, { name }, () => {})) return;
+  if (known.includes(name) || (await hasJobs(source, name))) return;
   throw unknownNameError('job', name, known);
+}
+
+export async function hasJobs(source: Source, name: string): Promise<boolean> {
+  if (source.backend.store.knows(tables.jobs))
+    for await (const _job of selectJobs(source, { name }, () => {})) return true;
+  return false;
 }
 
 export const filterOptions = {
