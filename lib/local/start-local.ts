@@ -268,7 +268,7 @@ async function runUntilIdle(
 ): Promise<IdleResult> {
   const { clock } = parts;
   const deadline = addDuration(clock.now(), timeout);
-  parts.activity.timedOutWaits = 0;
+  driver?.forgetHangs();
   postgres?.wakeRelay();
   for (;;) {
     await driver?.waitForHandlers();

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Clock } from '../../lib/core/ports/clock.ts';
-import { defineJob, fifoHandler, hours, minutes } from '../../lib/index.ts';
+import { defineJob, defineQueue, fifoHandler, hours, minutes } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 import { hostTimers } from '../../lib/local/time/time-driver.ts';
 
@@ -84,20 +84,23 @@ describe('the start time of the manual clock', () => {
 describe.each(['lambda', 'container'] as const)('sleeping on the test’s clock on %s', (runOn) => {
   afterEach(() => void vi.restoreAllMocks());
 
-  /** A pause lasts a real millisecond, and the clock makes about 130 before it gives up waiting for a handler. */
-  const countPauses = () => vi.spyOn(hostTimers, 'sleepBriefly').mock.calls;
+  /** Adds up the milliseconds of the pauses that the clock asks for. It gives up waiting for a handler after 150. */
+  function watchPauses(): () => number {
+    const { calls } = vi.spyOn(hostTimers, 'sleepBriefly').mock;
+    return () => calls.reduce((sum, [pause = 1]) => sum + pause, 0);
+  }
 
   it.each(['local.clock', 'local.backend.clock'])('costs a job no real time: %s', async (name) => {
     const getClock = (): Clock => (name === 'local.clock' ? local.clock : local.backend.clock);
     const report = defineReport(() => getClock().sleep(minutes(2)));
     await using local = await startLocal({ jobs: [report], runOn, now });
-    const pauses = countPauses();
+    const sumPauses = watchPauses();
     await local.jobs.submit(report, { key: 'a', input: '' });
 
     await local.runUntilIdle();
 
     expect(local.events(report).map(({ time }) => time - +now)).toEqual([minutes(2)]);
-    expect(pauses.length).toBeLessThan(50);
+    expect(sumPauses()).toBeLessThan(50);
   });
 
   it('costs a queue handler no real time', async () => {
@@ -113,25 +116,39 @@ describe.each(['lambda', 'container'] as const)('sleeping on the test’s clock 
       now,
       timeout: minutes(25),
     });
-    const pauses = countPauses();
+    const sumPauses = watchPauses();
     await local.queue('orders.fifo').send('a', { group: 'a' });
 
     await local.runUntilIdle();
 
     expect(ends).toEqual([minutes(20)]);
-    expect(pauses.length).toBeLessThan(50);
+    expect(sumPauses()).toBeLessThan(50);
   });
 
   it('is not needed for a job that hangs to cost little real time', async () => {
     const report = defineReport(() => new Promise(() => {}));
     await using local = await startLocal({ jobs: [report], runOn, now });
-    const pauses = countPauses();
+    const sumPauses = watchPauses();
     await local.jobs.submit(report, { key: 'a', input: '' });
 
     await local.clock.advance(minutes(14));
 
     expect(await local.jobs.get(report, 'a')).toMatchObject({ status: 'running' });
-    expect(pauses.length).toBeLessThan(1_500);
+    expect(sumPauses()).toBeLessThan(1_500);
+  });
+
+  it('is not needed either for a message that hangs in each try of its first hour', async () => {
+    const handle = () => new Promise<void>(() => {});
+    const mails = defineQueue({ name: 'mails', schema: v.string(), handle });
+    await using local = await startLocal({ queues: [mails], runOn, now });
+    const sumPauses = watchPauses();
+    await local.queue(mails).send('a', { group: 'A' });
+
+    await local.runUntilIdle();
+
+    expect(local.queue(mails).deadLetters()).toMatchObject([{ code: 'timed-out' }]);
+    // Full waits would add up to over 20,000.
+    expect(sumPauses()).toBeLessThan(10_000);
   });
 
   it('does not take the time of a neighbour that waits for the disk', async () => {

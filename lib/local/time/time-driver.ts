@@ -25,14 +25,18 @@ export interface DatabaseWatch {
   isStalled(): boolean;
 }
 
-/** How much real time a handler gets for its next step, depending on whether a file, socket or timer is open. */
-const maxWait = { withOpenResource: seconds(30), otherwise: milliseconds(150) } as const;
+/** How much real time a handler gets for its next step. An open resource is a file, a socket or a timer. */
+const maxWait = {
+  withOpenResource: seconds(30),
+  afterManyHangs: milliseconds(40),
+  otherwise: milliseconds(150),
+} as const;
 
 /**
- * The time between two checks counts as at most this much. On a loaded machine the whole process can stand still for
- * longer than {@link maxWait}, and a handler that got no CPU must not pass for one that hangs.
+ * The pause between two checks grows to this. Waking up takes CPU time that we can't tell from that of the thread pool.
+ * With a check in every millisecond, a handler that hangs would seem to compute on a slow machine.
  */
-const maxTimePerCheck = milliseconds(2);
+const longestPause = milliseconds(10);
 
 /** If Node's thread pool has computed for this long, a handler is probably waiting for it, and gets more time. */
 const noticeablePoolTime = milliseconds(5);
@@ -42,6 +46,12 @@ const noticeablePoolTime = milliseconds(5);
  * and thousands of them can fire while a handler hangs in a container.
  */
 const maxTimedOutWaits = 3;
+
+/**
+ * A handler that always hangs is tried about 50 times in its first hour, and full waits would take half a minute. So after
+ * this many timeouts in one `advance` or `runUntilIdle`, each invocation gets only one short wait.
+ */
+const manyHangs = 6;
 
 /**
  * Advances a virtual clock, but only while no handler can make progress without it.
@@ -63,6 +73,7 @@ export class TimeDriver {
   /** How many open resources belong to other code. Timers are not counted, because they can end at any moment. */
   #unrelatedResources = countFilesAndSockets();
   readonly #timersOfJest = countTimersOfJest();
+  #hangs = 0;
 
   constructor(
     clock: VirtualClock,
@@ -78,8 +89,14 @@ export class TimeDriver {
       isBusy(database === undefined && countFilesAndSockets() > this.#unrelatedResources);
   }
 
-  async advance(duration: Duration): Promise<void> {
+  /** Waits in full again, because the test may have mended what hung. */
+  forgetHangs(): void {
     this.#activity.timedOutWaits = 0;
+    this.#hangs = 0;
+  }
+
+  async advance(duration: Duration): Promise<void> {
+    this.forgetHangs();
     const end = addDuration(this.#clock.now(), duration);
     do await this.waitForHandlers();
     while (this.#clock.step(end));
@@ -115,37 +132,46 @@ export class TimeDriver {
     const countBefore = this.#activity.count;
     const measureQuietTime = watchThreadPool();
     const { timedOutWaits = 0 } = this.#activity;
-    const isHanging = timedOutWaits >= maxTimedOutWaits;
-    if (isHanging && countFilesAndSockets() <= this.#unrelatedResources) return false;
-    for (;;) {
-      await hostTimers.sleepBriefly();
+    if (this.#hasGivenUp(timedOutWaits)) return false;
+    for (let pause = 1; ; pause = Math.min(pause + 1, longestPause)) {
+      await hostTimers.sleepBriefly(pause);
       if (this.#activity.count !== countBefore || !this.#isBusy()) return true;
       const resources = listActiveResources().length - this.#timersOfJest;
-      if (measureQuietTime() <= this.#chooseMaxWait(resources)) continue;
+      if (measureQuietTime(pause) <= this.#chooseMaxWait(resources)) continue;
       // Waiting for these resources did not help, so they are ignored from now on.
       this.#unrelatedResources = Math.max(this.#unrelatedResources, resources);
       this.#activity.timedOutWaits = timedOutWaits + 1;
+      if (!this.#database?.isStalled()) this.#hangs += 1;
       return false;
     }
   }
 
+  #hasGivenUp(timedOutWaits: number): boolean {
+    const allowedWaits = this.#hangs < manyHangs ? maxTimedOutWaits : 1;
+    return timedOutWaits >= allowedWaits && countFilesAndSockets() <= this.#unrelatedResources;
+  }
+
   #chooseMaxWait(resources: number): Duration {
     if (this.#database?.isStalled()) return maxWait.otherwise;
-    return resources > this.#unrelatedResources ? maxWait.withOpenResource : maxWait.otherwise;
+    if (resources > this.#unrelatedResources) return maxWait.withOpenResource;
+    return this.#hangs < manyHangs ? maxWait.otherwise : maxWait.afterManyHangs;
   }
 }
 
-/** Returns a function to call at each check. It says for how many milliseconds the thread pool has not computed. */
-function watchThreadPool(): () => number {
+/**
+ * Returns a function to call after each pause. It says for how many milliseconds the thread pool has not computed.
+ *
+ * It adds up the pauses as they were planned. On a loaded machine the whole process can stand still for longer than
+ * {@link maxWait}, and a handler that got no CPU must not pass for one that hangs.
+ */
+function watchThreadPool(): (pause: number) => number {
   const start = hostTimers.now();
-  let checkedAt = start;
   let lowestPoolTime = measureThreadPool();
   let quietTime = 0;
-  return () => {
+  return (pause) => {
     const now = hostTimers.now();
     const poolTime = measureThreadPool();
-    quietTime += Math.min(now - checkedAt, maxTimePerCheck);
-    checkedAt = now;
+    quietTime += pause;
     lowestPoolTime = Math.min(lowestPoolTime, poolTime);
     if (poolTime - lowestPoolTime > noticeablePoolTime && now - start < maxWait.withOpenResource) {
       lowestPoolTime = poolTime;
@@ -202,5 +228,5 @@ const { setImmediate, setTimeout } = timers;
 export const hostTimers = {
   now: performance.now.bind(performance) as () => number,
   yieldToEventLoop: (): Promise<void> => new Promise((resolve) => setImmediate(resolve)),
-  sleepBriefly: (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1)),
+  sleepBriefly: (pause = 1): Promise<void> => new Promise((resolve) => setTimeout(resolve, pause)),
 };
