@@ -32,7 +32,7 @@ describe('an envelope', () => {
       type: 'export.succeeded',
       subject: 'export-1',
       source: '/lanekeeper/export',
-      time: '2026-09-21T14:13:20.000Z',
+      time: '2126-09-21T14:13:20.000Z',
       data: { rows: 3 },
       resultkey: 'results/1',
     });

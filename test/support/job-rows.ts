@@ -8,8 +8,12 @@ import { buildCrash } from '../../lib/jobs/attempt/ending/crash.ts';
 import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/row/job-row.ts';
 import { packEvent, packFields, unpackJob } from '../../lib/jobs/row/row-format.ts';
 
+// Some tests write to a real table, whose time to live follows the real clock. If our clocks started in the past, their
+// rows would be expired from the beginning, and could vanish in the middle of a test.
+const startTime = Date.parse('2126-09-21T14:13:20Z');
+
 /** Returns the time that is `ms` milliseconds after the start of the tests' clocks. */
-export const testTime = (ms: number): Instant => (1_790_000_000_000 + ms) as Instant;
+export const testTime = (ms: number): Instant => (startTime + ms) as Instant;
 
 /** The default incarnation of the rows below. */
 export const incarnation = '01JZ0000000000000000000000';

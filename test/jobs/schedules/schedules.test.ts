@@ -28,7 +28,7 @@ const rowKey = { pk: 'schedules', sk: 'report/hourly' };
 const defineReport = (overrides: Overrides = {}) =>
   defineJob({ ...basics, schedules: { hourly: { ...hourly, ...overrides } } });
 
-const toInstant = (time: string) => Date.parse(`2040-01-05T${time}Z`) as Instant;
+const toInstant = (time: string) => Date.parse(`2140-01-05T${time}Z`) as Instant;
 
 function runSchedules(backend: TestBackend, time: string, overrides: Overrides = {}) {
   backend.clock.step(toInstant(time));
@@ -220,7 +220,7 @@ describe('a schedule', () => {
     const backend = createTestBackend();
     await runSchedules(backend, '00:30');
     await createJobs(backend).submit(defineReport(), {
-      key: 'hourly/2040-01-05T01:00:00.000Z',
+      key: 'hourly/2140-01-05T01:00:00.000Z',
       input: 'other',
     });
 
@@ -272,7 +272,7 @@ describe('a schedule', () => {
   it('takes a job that exists with the same input as that of its tick', async () => {
     const backend = createTestBackend();
     await runSchedules(backend, '00:30');
-    const request = { key: 'hourly/2040-01-05T01:00:00.000Z', input: 'sales' };
+    const request = { key: 'hourly/2140-01-05T01:00:00.000Z', input: 'sales' };
     await createJobs(backend).submit(defineReport(), request);
 
     await runSchedules(backend, '01:00');

@@ -12,7 +12,7 @@ describe('--since', () => {
     ['2h', hours(2)],
     ['1.5h', minutes(90)],
     ['3d', hours(72)],
-    ['2026-09-21T16:13:00+02:00', seconds(20)],
+    ['2126-09-21T16:13:00+02:00', seconds(20)],
   ])('accepts %s', (text, age) => {
     expect(parseTime('--since', text, testTime(0))).toBe(testTime(0) - age);
   });
@@ -43,10 +43,10 @@ describe('the output', () => {
 
   it('shows whether a time is in the past or the future', () => {
     expect(formatTimeAndDistance(testTime(0), testTime(5_000))).toBe(
-      '2026-09-21T14:13:20.000Z (5 s ago)',
+      '2126-09-21T14:13:20.000Z (5 s ago)',
     );
     expect(formatTimeAndDistance(testTime(5_000), testTime(0))).toBe(
-      '2026-09-21T14:13:25.000Z (in 5 s)',
+      '2126-09-21T14:13:25.000Z (in 5 s)',
     );
   });
 
