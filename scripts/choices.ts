@@ -98,7 +98,7 @@ const checks = {
   // Both tools pack the package, which would build it again each time.
   package: choice(
     'the result of "npm run build" resolves in every module system',
-    'export npm_config_ignore_scripts=true && publint --strict && attw --pack .',
+    'export npm_config_ignore_scripts=true && publint --strict && node scripts/run-large-tool.ts attw --pack .',
   ),
   workflows: choice('the files in .github/workflows are valid', 'node scripts/lint-workflows.ts'),
 };

@@ -9,8 +9,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
+import { installTools } from '../../../scripts/install-tools.ts';
 import { createZip } from '../../aws/support/zip.ts';
-import { installTools } from './run-tool.ts';
 
 interface Invocation {
   /** Holds the function's bundle. */
@@ -43,7 +43,7 @@ export class Runtime {
   #isClosed = false;
 
   async open(): Promise<void> {
-    this.#tools = await installTools();
+    this.#tools = await installTools(join(import.meta.dirname, 'tools'));
     await once(this.#server.listen(0, '127.0.0.1'), 'listening');
   }
 

@@ -1,11 +1,14 @@
 // `npm run test:suite -- mutation [folder…]` mutates folders of lib/ with Stryker, and then removes each condition of their writes in
 // turn. A test must fail each time.
-import { globSync } from 'node:fs';
-import { relative } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { globSync, readFileSync, rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { Stryker } from '@stryker-mutator/core';
 import { findConditions } from './conditions.ts';
 import { findUntestedConditions } from './unguarded.ts';
+
+interface StrykerReport {
+  readonly files: Record<string, { readonly mutants: readonly { readonly status: string }[] }>;
+}
 
 const { positionals } = parseArgs({ allowPositionals: true });
 const folders = positionals.length > 0 ? positionals : ['batch', 'queues', 'jobs'];
@@ -21,7 +24,7 @@ for (const folder of folders) {
   process.env['MUTATED_FOLDER'] = folder;
   const sources = [folder, ...(coveredFolders[folder] ?? [])];
   const files = globSync(sources.map((name) => `lib/${name}/**/*.ts`)).sort();
-  const { killed, survived } = await runStryker(files);
+  const { killed, survived } = runStryker(files);
 
   const conditions = findConditions(files);
   const untested = await findUntestedConditions(conditions);
@@ -36,11 +39,23 @@ for (const folder of folders) {
   );
 }
 
-async function runStryker(files: string[]) {
+function runStryker(files: string[]) {
   const configFile = 'test/proofs/mutation/stryker.config.json';
-  const results = await new Stryker({ configFile, mutate: files }).runMutationTest();
-  // An incremental run also returns the mutants of earlier folders.
-  const mutants = results.filter(({ fileName }) => files.includes(relative('.', fileName)));
+  const reportFile = 'reports/mutation.json';
+  rmSync(reportFile, { force: true });
+  const command = [
+    'scripts/run-large-tool.ts',
+    'stryker',
+    'run',
+    configFile,
+    '--mutate',
+    files.join(','),
+  ];
+  // Stryker also fails if the score is too low. It has then written its report, and the other checks still run.
+  if (spawnSync(process.execPath, command, { stdio: 'inherit' }).status !== 0) process.exitCode = 1;
+  const report: StrykerReport = JSON.parse(readFileSync(reportFile, 'utf8'));
+  // An incremental run also reports the mutants of earlier folders.
+  const mutants = files.flatMap((file) => report.files[file]?.mutants ?? []);
   const count = (...statuses: string[]) =>
     mutants.filter(({ status }) => statuses.includes(status)).length;
   return { killed: count('Killed', 'Timeout'), survived: count('Survived', 'NoCoverage') };

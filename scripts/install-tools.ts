@@ -1,0 +1,32 @@
+import { execFile } from 'node:child_process';
+import { createHash, randomUUID } from 'node:crypto';
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+/**
+ * Copies a folder that has its own package.json and lockfile, and installs its packages in the copy. Returns the copy's
+ * path. The copy is reused until a file of the folder changes.
+ */
+export async function installTools(sources: string): Promise<string> {
+  const folder = join(import.meta.dirname, `../node_modules/.cache/tools-${hashFiles(sources)}`);
+  if (existsSync(folder)) return folder;
+  console.error(`Installing the packages of ${sources}. This can take a minute.`);
+  const temporaryFolder = `${folder}.${randomUUID()}`;
+  try {
+    cpSync(sources, temporaryFolder, { recursive: true });
+    await promisify(execFile)('npm', ['ci', '--ignore-scripts'], { cwd: temporaryFolder });
+    // Another process may have installed the same files meanwhile.
+    if (!existsSync(folder)) renameSync(temporaryFolder, folder);
+  } finally {
+    rmSync(temporaryFolder, { recursive: true, force: true });
+  }
+  return folder;
+}
+
+function hashFiles(folder: string): string {
+  const hash = createHash('sha256');
+  for (const name of readdirSync(folder).sort())
+    if (name !== 'node_modules') hash.update(readFileSync(join(folder, name)));
+  return hash.digest('hex').slice(0, 12);
+}

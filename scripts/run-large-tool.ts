@@ -1,0 +1,16 @@
+// Usage: run-large-tool.ts PROGRAM [ARGUMENT…]
+// Runs a program from large-tools/package.json, and installs these programs on first use. They would double the number
+// of packages that `npm ci` installs, and neither `npm test` nor the demo needs them.
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { installTools } from './install-tools.ts';
+import { exitWithError, waitForExit } from './process.ts';
+
+const [program, ...args] = process.argv.slice(2);
+if (program === undefined) exitWithError('Usage: run-large-tool.ts PROGRAM [ARGUMENT…]');
+
+const folder = await installTools(join(import.meta.dirname, 'large-tools'));
+const path = join(folder, 'node_modules/.bin', program);
+process.exitCode = await waitForExit(
+  spawn(process.execPath, [path, ...args], { stdio: 'inherit' }),
+);
