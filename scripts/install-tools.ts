@@ -7,6 +7,9 @@ import { promisify } from 'node:util';
 /**
  * Copies a folder that has its own package.json and lockfile, and installs its packages in the copy. Returns the copy's
  * path. The copy is reused until a file of the folder changes.
+ *
+ * The copy is inside node_modules, so the tools also find the repository's packages, such as Vitest. It gets its name
+ * only when it is complete, so an interrupted installation is never reused.
  */
 export async function installTools(sources: string): Promise<string> {
   const folder = join(import.meta.dirname, `../node_modules/.cache/tools-${hashFiles(sources)}`);

@@ -1,5 +1,5 @@
 // Usage: run-large-tool.ts PROGRAM [ARGUMENT…]
-// Runs a program from large-tools/package.json, and installs these programs on first use. They would double the number
+// Runs one of the programs in large-tools/package.json. The first run installs them all. They would double the number
 // of packages that `npm ci` installs, and neither `npm test` nor the demo needs them.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';

@@ -28,6 +28,7 @@ const rowKey = { pk: 'schedules', sk: 'report/hourly' };
 const defineReport = (overrides: Overrides = {}) =>
   defineJob({ ...basics, schedules: { hourly: { ...hourly, ...overrides } } });
 
+// The backend's clock only moves forward, so this day is after its start.
 const toInstant = (time: string) => Date.parse(`2140-01-05T${time}Z`) as Instant;
 
 function runSchedules(backend: TestBackend, time: string, overrides: Overrides = {}) {

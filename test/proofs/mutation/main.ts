@@ -1,8 +1,9 @@
 // `npm run test:suite -- mutation [folder…]` mutates folders of lib/ with Stryker, and then removes each condition of their writes in
 // turn. A test must fail each time.
 import { spawnSync } from 'node:child_process';
-import { globSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { exitWithError } from '../../../scripts/process.ts';
 import { findConditions } from './conditions.ts';
 import { findUntestedConditions } from './unguarded.ts';
 
@@ -51,8 +52,9 @@ function runStryker(files: string[]) {
     '--mutate',
     files.join(','),
   ];
-  // Stryker also fails if the score is too low. It has then written its report, and the other checks still run.
+  // If the score is too low, Stryker writes its report and exits with 1. We go on, to check the conditions too.
   if (spawnSync(process.execPath, command, { stdio: 'inherit' }).status !== 0) process.exitCode = 1;
+  if (!existsSync(reportFile)) exitWithError('Stryker wrote no report. Its error is above.');
   const report: StrykerReport = JSON.parse(readFileSync(reportFile, 'utf8'));
   // An incremental run also reports the mutants of earlier folders.
   const mutants = files.flatMap((file) => report.files[file]?.mutants ?? []);
