@@ -98,7 +98,7 @@ describe('a config is refused', () => {
     [
       'a job that a job uses, but that is not listed',
       { jobs: [job('parent', { uses: [payout] })] },
-      'job "parent" uses job "payout", so nothing would run what it submits. Add "payout" to the jobs',
+      'job "parent" uses job "payout", which is not in the config, so nothing would run what it submits. Add "payout" to the jobs',
     ],
     [
       'a job that a queue uses, but that is not listed',

@@ -160,7 +160,7 @@ function checkUsedJobs(definition: Listed, jobs: readonly Job[], format: FormatN
   for (const { kind, name } of getUses(definition))
     if (kind === 'job' && !jobs.some((job) => job.name === name))
       throw configFailure(
-        `${format(definition)} uses job "${name}", so nothing would run what it submits. Add "${name}" to the jobs of the config`,
+        `${format(definition)} uses job "${name}", which is not in the config, so nothing would run what it submits. Add "${name}" to the jobs of the config`,
       );
 }
 
