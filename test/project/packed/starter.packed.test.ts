@@ -34,6 +34,13 @@ describe('the project that lanekeeper init writes, on the oldest Node that it al
     expect(await project.run('npm', 'test')).toContain('Tests  1 passed (1)');
   });
 
+  it('finds a type error in a new folder, such as the src of the guides', async () => {
+    project.writeFile('src/wrong.ts', "export const cents: number = 'five';");
+    onTestFinished(() => rmSync(join(project.folder, 'src'), { recursive: true }));
+
+    await expect(project.run('npm', 'run', 'types')).rejects.toThrow('src/wrong.ts');
+  });
+
   it('writes the receipt of an order under dev, and serves the console', async () => {
     await using dev = project.startDev();
     const [, url = ''] = await dev.waitForOutput(/^console +(\S+)\n/m);
