@@ -21,9 +21,11 @@ const { dependencies, peerDependencies } = JSON.parse(
 ) as Manifest;
 const directDependencies = Object.keys({ ...dependencies, ...peerDependencies });
 const page = readFileSync('CONTRIBUTING.md', 'utf8');
-const { packages: lockfile } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
-  readonly packages: Readonly<Record<string, LockfileEntry>>;
-};
+const lockfile = readLockfile('package-lock.json');
+
+function readLockfile(file: string): Readonly<Record<string, LockfileEntry>> {
+  return JSON.parse(readFileSync(file, 'utf8')).packages;
+}
 
 /** Resolves a dependency of the package at the lockfile path `parent`, as Node does. */
 function resolvePackage(parent: string, name: string): string | undefined {
@@ -43,15 +45,21 @@ function listInstalledPackages(): readonly LockfileEntry[] {
   return [...paths].flatMap((path) => lockfile[path ?? ''] ?? []);
 }
 
-describe('the lockfile', () => {
+describe.each([
+  'package-lock.json',
+  'docs/site/package-lock.json',
+  'scripts/large-tools/package-lock.json',
+  'test/project/aws-rules/tools/package-lock.json',
+])('%s', (file) => {
   it('has a hash for each package', () => {
+    const packages = readLockfile(file);
     // Entries outside node_modules, and links to them, are this repository's workspaces.
-    const pathsWithoutHash = Object.entries(lockfile)
+    const pathsWithoutHash = Object.entries(packages)
       .filter(([path, { link }]) => path.includes('node_modules/') && !link)
       .filter(([, { integrity, inBundle }]) => !inBundle && !integrity)
       .map(([path]) => path);
 
-    expect(Object.keys(lockfile).length).toBeGreaterThan(100);
+    expect(Object.keys(packages).length).toBeGreaterThan(100);
     expect(pathsWithoutHash).toEqual([]);
   });
 });
