@@ -79,3 +79,16 @@ it.each([
 
   expect(await commitOne(openStore(server.url))).toEqual({ kind: 'unconfirmed' });
 });
+
+it('asks for the old row only in a write with a condition, since a role may not read it', async () => {
+  await using endpoint = await startStubEndpoint(() => ({ body: '{}' }));
+
+  await openStore(endpoint.url).commit([
+    put('a'),
+    { ...put('b'), when: [{ kind: 'absent', guard: 'new' }] },
+  ]);
+
+  const [plain, conditional] = JSON.parse(endpoint.requests.join()).TransactItems;
+  expect(plain.Put).not.toHaveProperty('ReturnValuesOnConditionCheckFailure');
+  expect(conditional.Put).toHaveProperty('ReturnValuesOnConditionCheckFailure', 'ALL_OLD');
+});
