@@ -63,6 +63,15 @@ describe('settings', () => {
       expect.objectContaining({ code: 'setting-invalid' }),
     );
   });
+
+  it.each([
+    [{ schema: { id: 'string' } }, 'schema must be a Standard Schema, such as z.object'],
+    [{ schema: JSON.parse }, 'got a function'],
+    [{ schema: null }, 'got null'],
+    [{ parse: {} }, 'parse must be a function'],
+  ])('are refused with %o, which would fail every message', (settings, message) => {
+    expect(() => fifoHandler({ ...settings, handle: async () => {} } as never)).toThrow(message);
+  });
 });
 
 describe('what only defineQueue has', () => {

@@ -59,8 +59,19 @@ describe('a defined queue', () => {
     [{ timeout: minutes(31) }, "Shorten it, or set runOn: 'container'"],
     [{ uses: [undefined] }, /^uses\[0\] of queue "orders" is undefined, .* declareJob/],
     [{ schema: undefined }, 'exactly one of schema and parse'],
+    [{ schema: { id: z.string() } }, 'schema must be a Standard Schema'],
+    [{ inbox: { id: 'id' } }, /inbox\.id must be a function, .* got "id"/],
+    [{ inbox: { retention: '30d' } }, 'inbox.retention must be at least days(1), got "30d"'],
+    [{ inbox: { retention: 604_800 } }, 'inbox.retention must be at least days(1), got 604800 ms'],
+    [{ retry: { classify: 'outage' } }, 'retry.classify must be a function, got string'],
   ])('is refused at once with %o', (settings, message) => {
     expect(() => defineQueue({ ...basics, ...settings } as never)).toThrow(message);
+  });
+
+  it('may have an inbox that remembers its messages for only a day', () => {
+    const inbox = { id: () => 'a', retention: minutes(24 * 60) };
+
+    expect(() => defineQueue({ ...basics, inbox })).not.toThrow();
   });
 
   it('shares its handler with no other definition', () => {

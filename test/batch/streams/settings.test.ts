@@ -94,6 +94,7 @@ describe('invalid stream settings', () => {
       { ...settings.kafka, parse: undefined },
       'exactly one of schema and parse',
     ],
+    ['a bare shape', { ...settings.dynamodb, schema: {} }, 'must be a Standard Schema'],
     ['no handler', { ...settings.kafka, handle: undefined }, 'a handler needs a function'],
     ['a concurrency of 0', { ...settings.kafka, concurrency: 0 }, 'got 0'],
   ])('are refused at start: %s', (_, wrong, expectedText) => {
