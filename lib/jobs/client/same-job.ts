@@ -12,7 +12,7 @@ export function requireSameJob(existing: JobInput, submitted: JobInput): void {
   if ([hashInput(existing), existing.originalInputHash].includes(hashInput(submitted))) return;
   throw fatal(
     'job-key-conflict',
-    `job key ${JSON.stringify(submitted.key)} was already used with a different input. Use a new key for a different job`,
+    `job key ${JSON.stringify(submitted.key)} was already used with a different input. If a webhook or a message has come again with other details, let its queue ignore the repeat with inbox.id. Use a new key only for a job that should run as well`,
     { facts: { job: submitted.id } },
   );
 }

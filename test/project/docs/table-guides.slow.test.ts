@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Job, Table } from '../../../lib/index.ts';
+import type { Job, Queue, Table } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { fakeServer, loadExample } from './examples.ts';
 
@@ -10,6 +10,18 @@ describe('"Read and write your tables"', () => {
   const ada = { ownerId: 'ada' };
 
   loadExample('pay-out.test.ts');
+
+  it('skips a late message, without a retry', async () => {
+    const { scans, parcels } = loadExample<{ scans: Queue; parcels: Table }>('scans.ts');
+    await using local = await startLocal({ queues: [scans] });
+
+    for (const at of [2, 1])
+      await local.queue(scans).send({ id: 'a', status: `scan ${at}`, at }, { group: 'a' });
+    await local.runUntilIdle();
+
+    expect(await local.tables.get(parcels, { id: 'a' })).toMatchObject({ status: 'scan 2' });
+    expect(local.telemetry('message-failed')).toEqual([]);
+  });
 
   it('withdraws once, although the worker crashes and the bank fails', async () => {
     const requests = fakeServer(503);
