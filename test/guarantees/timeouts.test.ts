@@ -161,6 +161,20 @@ describe('a healthy job with one attempt of 10 seconds', () => {
     expect(await local.read()).toMatchObject({ status: 'succeeded', generation: 2 });
   });
 
+  it.each([0.6, 1.5])(
+    'goes on if its time ends during our own save, which takes %d seconds',
+    async (delay) => {
+      await using local = await startJob(
+        (job, clock) => job.step('work', ({ signal }) => clock.sleep(seconds(8.95), signal)),
+        ({ faults }) => faults.slow('save', seconds(delay)),
+      );
+
+      await local.runUntilIdle();
+
+      expect(await local.read()).toMatchObject({ status: 'succeeded', generation: 2 });
+    },
+  );
+
   it('is reported as failing while it never gets to start', async () => {
     await using local = await startJob(work, ({ faults }) => {
       for (let n = 0; n < 100; n++) faults.slow('claim', seconds(9.2));
