@@ -15,6 +15,11 @@ export class AnswerTracker {
     return answer;
   }
 
+  /** For an answer that has become part of another one. */
+  forget(answer: unknown): void {
+    this.#calls.delete(answer);
+  }
+
   /**
    * @param returned - what the code has returned: one value, or a list of them
    * @throws Failure `answer-not-returned` if it lacks one of the answers

@@ -1,9 +1,12 @@
 /** One call by the user's code, for example of `job.step`. If a job's attempt ends first, its promise stays pending. */
 export interface Call {
-  readonly promise: Promise<unknown> & { readonly isAwaited: boolean; onFirstAwait?: () => void };
+  readonly promise: Watched<unknown>;
   resolve(value: unknown): void;
   reject(error: unknown): void;
 }
+
+/** A promise that knows whether the user's code has asked for its result. */
+export type Watched<T> = Promise<T> & { readonly isAwaited: boolean; onFirstAwait?: () => void };
 
 export function createCall(): Call {
   let settlers!: Omit<Call, 'promise'>;
@@ -16,7 +19,7 @@ export function createCall(): Call {
   return { promise, ...settlers };
 }
 
-/** Knows whether the user's code has asked for its result: `await`, `catch` and `Promise.all` all call `then`. */
+/** `await`, `catch` and `Promise.all` all call `then`. */
 class WatchedPromise extends Promise<unknown> {
   isAwaited = false;
   onFirstAwait?: () => void;

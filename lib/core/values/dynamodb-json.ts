@@ -96,7 +96,7 @@ export const rowFormat: ValueFormat = {
 };
 
 /** This is enough for JSON in a row, and keeps the code for sets out of a handler that has no table. */
-export const formatWithoutSets: Required<ValueFormat> = {
+export const formatWithoutSets: ValueFormat & Required<Pick<ValueFormat, 'judgeName'>> = {
   maxDepth,
   judge(value) {
     if (typeof value === 'string') return isWellFormed(value) || `has ${halfCharacter}`;

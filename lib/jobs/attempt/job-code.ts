@@ -1,6 +1,7 @@
 import { type CompleteAnswer, isAnswer, isRetryLater } from '../../batch/answers.ts';
 import { throwReturnedError } from '../../batch/returned-values.ts';
 import { fatal } from '../../core/failures/failure.ts';
+import { createCall } from '../../core/invocation/call.ts';
 import { runToEnd } from '../../core/invocation/run-to-end.ts';
 import { formatIssues } from '../../core/values/schema.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
@@ -15,17 +16,20 @@ const atomicMark = Symbol.for('lanekeeper.atomic');
 export const markAtomic = <Code extends StepFunction>(code: Code): Code =>
   Object.assign(code, { [atomicMark]: true });
 
-/**
- * Calls a job's `run` and the functions of its steps through {@link runToEnd}.
- *
- * If a step reads its own `signal` or `job.signal`, that concerns only this step. If `run` reads it outside a step, as in
- * `run({ signal, step })`, any step may use that variable.
- */
+/** One call of the user's code: of `run`, or of a step's function. */
+interface RunningFunction {
+  hasReadSignal: boolean;
+  /** Rejects if {@link fail} is called. */
+  readonly failure: Promise<unknown>;
+  /** Makes the call end as if the function had thrown this error. The function itself can't be stopped. */
+  fail(error: unknown): void;
+}
+
+/** Calls a job's `run` and the functions of its steps, and keeps track of which of them are running. */
 export class JobCode {
   readonly #steps: StepRunner;
-  /** The steps whose functions are running, and whether each has read the signal. */
-  readonly #runningSteps = new Map<string | undefined, { hasRead: boolean }>();
-  readonly #outsideSteps = { hasRead: false };
+  readonly #run = createRunningFunction();
+  readonly #runningSteps = new Map<string | undefined, RunningFunction>();
 
   constructor(steps: StepRunner) {
     this.#steps = steps;
@@ -36,36 +40,54 @@ export class JobCode {
     return this.#steps.hasTasks && this.#runningSteps.size === 0;
   }
 
+  /** Returns the function from which this is called: that of a step, or else `run`. */
+  getCaller(): RunningFunction {
+    return this.#runningSteps.get(this.#steps.runningStep) ?? this.#run;
+  }
+
   async run(definition: JobDefinition, argument: Attempt<unknown>): Promise<unknown> {
-    const reads = {
-      note: () => {
-        const reader = this.#runningSteps.get(this.#steps.runningStep) ?? this.#outsideSteps;
-        reader.hasRead = true;
-      },
-      hasAny: () => this.#outsideSteps.hasRead,
-    };
-    const answer = await runToEnd(argument, definition.run, { reads, staysValid: isRetryLater });
+    const answer = await this.#call(this.#run, definition.run, argument, isRetryLater);
     // This comes second, because half of an output may be invalid, which would fail the job without a retry.
     if (!isRetryLater(answer)) await checkOutput(definition, answer);
     return answer;
   }
 
   async runStep(name: string, code: StepFunction, context: StepContext): Promise<unknown> {
-    const reader = { hasRead: false };
-    const reads = {
-      note: () => {
-        reader.hasRead = true;
-      },
-      hasAny: () => reader.hasRead || this.#outsideSteps.hasRead,
-    };
-    this.#runningSteps.set(name, reader);
+    const step = createRunningFunction();
+    this.#runningSteps.set(name, step);
     try {
-      const staysValid = () => atomicMark in code;
-      return throwReturnedError(await runToEnd(context, code, { reads, staysValid }));
+      return throwReturnedError(await this.#call(step, code, context, () => atomicMark in code));
     } finally {
       this.#runningSteps.delete(name);
     }
   }
+
+  /**
+   * Calls a function through {@link runToEnd}, which refuses a late value from code that has read its signal.
+   *
+   * A job and its steps share one signal. If a step reads it, as its own `signal` or as `job.signal`, that concerns only
+   * this step. If `run` reads it outside a step, as in `run({ signal, step })`, any step may use that variable.
+   */
+  #call<Context extends { readonly signal: AbortSignal }>(
+    running: RunningFunction,
+    code: (context: Context) => unknown,
+    context: Context,
+    staysValid: (returned: unknown) => boolean,
+  ): Promise<unknown> {
+    const reads = {
+      note: () => {
+        const reader = running === this.#run ? this.getCaller() : running;
+        reader.hasReadSignal = true;
+      },
+      hasAny: () => running.hasReadSignal || this.#run.hasReadSignal,
+    };
+    return Promise.race([running.failure, runToEnd(context, code, { reads, staysValid })]);
+  }
+}
+
+function createRunningFunction(): RunningFunction {
+  const { promise, reject } = createCall();
+  return { hasReadSignal: false, failure: promise, fail: reject };
 }
 
 /** Throws if the output holds an error, or doesn't match the declaration on which callers rely. */

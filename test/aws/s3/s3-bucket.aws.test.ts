@@ -98,7 +98,7 @@ describe('a bucket on S3', () => {
     expect(await backend.bucket.head('failing')).toBeUndefined();
   });
 
-  it('closes its source when an upload can’t begin', async () => {
+  it('leaves its source open when an upload can’t begin, so that the caller can close it with the error', async () => {
     let isClosed = false;
     const source = (async function* () {
       try {
@@ -116,6 +116,6 @@ describe('a bucket on S3', () => {
       name: 'NoSuchBucket',
     });
 
-    expect(isClosed).toBe(true);
+    expect(isClosed).toBe(false);
   });
 });

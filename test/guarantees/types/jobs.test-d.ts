@@ -5,6 +5,7 @@ import {
   days,
   declareJob,
   defineConfig,
+  defineConsumer,
   defineJob,
   type Job,
   type JobClient,
@@ -128,6 +129,38 @@ describe('a declared job', () => {
     expectTypeOf(getOutput(pong)).toBeNumber();
     expectTypeOf(getOutput(pingJob)).toEqualTypeOf<{ hops: number }>();
     defineConfig({ jobs: [pingJob, pong] });
+  });
+
+  it('gives its readers no default, since an old output lacks the field', () => {
+    const output = z.object({ cents: z.number(), tax: z.number().default(0) });
+    const bill = declareJob({ name: 'bill', input, output });
+
+    defineJob(bill, { run: async () => ({ cents: 500 }) });
+    defineConsumer({
+      name: 'books',
+      events: bill,
+      async handle({ type, data }) {
+        if (type !== 'bill.succeeded') return;
+        // @ts-expect-error the tax may be missing
+        data.tax + 1;
+        expectTypeOf(data.cents + (data.tax ?? 0)).toBeNumber();
+      },
+    });
+  });
+
+  it('gives its readers the output as it was stored, without a transform', () => {
+    const output = z.iso.date().transform((text) => new Date(text));
+
+    expectTypeOf(getOutput(declareJob({ name: 'due', input, output }))).toBeString();
+  });
+
+  it('can have the key of its file as its output', () => {
+    defineJob(declareJob({ name: 'draft', input, output: z.object({ key: z.string() }) }), {
+      async run(job) {
+        const file = await job.writeFile('a', 'a', { contentType: 'text/plain' });
+        return job.promote(file, (key) => job.complete({ output: { key } }));
+      },
+    });
   });
 
   it('has no output by default', () => {

@@ -5,11 +5,12 @@ import ts from 'typescript';
 import { expect, it, onTestFinished } from 'vitest';
 
 const preamble = `
-import { days, declareJob, defineConfig, defineJob, defineQueue, type JobClient, type Schema } from 'lanekeeper';
+import { type Candidate, days, declareJob, defineConfig, defineJob, defineQueue, type JobClient, type Schema } from 'lanekeeper';
 import type { Postgres } from 'lanekeeper/postgres';
 interface QueryResult { command: string; rowCount: number | null; oid: number }
 declare const postgres: Postgres<{ update(): Promise<QueryResult> }>;
 declare const jobs: JobClient;
+declare const file: Candidate;
 declare const input: Schema<{ id: string }, { id: string }>;
 declare const output: Schema<{ pages: number }, { pages: number }>;
 const payout = defineJob({ name: 'payout', input, notifications: { confirmation: input }, async run() {} });
@@ -23,6 +24,14 @@ const mistakes = [
   [inRun(`await job.jobs.cancel(payout, 'a');`), 'add payout to uses'],
   [inRun(`await job.waitFor('paid', { timeout: days(2) });`), 'this job has no notifications'],
   [inRun('return job.complete({ file: { total: 1 } });'), "does not exist in type 'Candidate'"],
+  [inRun('return file.key;'), "'key' does not exist on type 'Candidate'"],
+  [
+    inRun(
+      `return job.promote(file, (id) => job.complete({ writes: [{ submit: payout, key: id, input: { id } }] }));`,
+    ),
+    'add payout to uses',
+  ],
+  [inRun('return job.promote(file, async () => job.complete({}));'), "type 'CompleteAnswer<"],
   [inRun('return { paidAt: new Date() };'), 'the output of a job must survive JSON'],
   [`defineJob({ name: 'a', input, throttle: 3, async run() {} });`, "'throttle' does not exist"],
   [

@@ -1,0 +1,32 @@
+import { text } from 'node:stream/consumers';
+import { expect, it } from 'vitest';
+import { onAws } from '../../../lib/aws/index.ts';
+import { createJobs, type Job, type Table } from '../../../lib/index.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { createResources } from '../../../lib/tools/dev/emulator/create-resources.ts';
+import { loadExample } from '../../project/docs/examples.ts';
+import { createSqsEvent } from '../../support/backend.ts';
+import { readCommandRecord } from '../support/command-record.ts';
+import { context } from '../support/fixtures.ts';
+import { createJobStack } from '../support/job-stack.ts';
+import { uniqueName } from '../support/queues.ts';
+import { endpoint } from '../support/real-aws.ts';
+
+it('"Keep only the newest result" leaves a row that points at the newest file', async () => {
+  const { render, documents } = loadExample<{ render: Job; documents: Table }>('documents.ts');
+  const { settings } = await createJobStack([render]);
+  const own = { endpoint, prefix: uniqueName(), tables: [documents], queues: [], topics: [] };
+  const tables = { ...(await createResources(own)).tables, ...settings.tables };
+  const backend = onAws({ ...settings, tables, observe() {} });
+
+  for (const version of [1, 3, 2]) {
+    const input = { id: 'memo', version, text: `text ${version}` };
+    const job = await createJobs(backend).submit(render, { key: `memo:${version}`, input });
+    const event = createSqsEvent(await readCommandRecord(backend, job));
+    await createHandlerOn(render, backend)(event, context);
+    expect(await createJobs(backend).get(render, job.key)).toMatchObject({ status: 'succeeded' });
+  }
+
+  const row = await backend.store.read('documents', { id: 'memo' });
+  expect(await text(backend.bucket.open(String(row?.['fileKey'])))).toBe('text 3');
+});
