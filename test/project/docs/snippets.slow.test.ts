@@ -119,7 +119,7 @@ const invalidSnippet: Snippet = {
 const foreignPackages: Snippet = {
   file: 'nowhere.md',
   line: 1,
-  code: "// foreign.d.ts\ndeclare module '@middy/secrets-manager'; declare module '@sentry/aws-serverless'; declare module 'archiver'; declare module 'sharp';",
+  code: "// foreign.d.ts\ndeclare module '@middy/secrets-manager'; declare module '@sentry/aws-serverless'; declare module 'sharp';",
   prefix: '',
 };
 

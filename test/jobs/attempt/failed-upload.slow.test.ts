@@ -1,0 +1,133 @@
+import { PassThrough } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { onAws } from '../../../lib/aws/index.ts';
+import { type Attempt, defineJob, minutes, permanent } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { useFakeCredentials } from '../../aws/support/credentials.ts';
+import { mebibyte } from '../../aws/support/fixtures.ts';
+import { startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
+import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
+import { countJob, submitCommands } from '../../support/count-job.ts';
+import { createRows, type FillStream, waysToFill } from '../../support/filled-streams.ts';
+
+useFakeCredentials();
+
+const csv = { contentType: 'text/csv' };
+type Code = (job: Pick<Attempt<unknown>, 'step' | 'writeFile'>) => Promise<unknown>;
+
+const write = (job: Parameters<Code>[0], fill: FillStream, rows = createRows(20, 100_000)) =>
+  fill((stream) => job.writeFile('rows.csv', stream, csv), rows);
+
+/** Runs a job with a single attempt, while S3 is down for that long. */
+async function run(code: Code, outage = minutes(0)) {
+  const exportRows = defineJob({
+    name: 'export',
+    input: z.null(),
+    retry: { maxAttempts: 1 },
+    run: async (job) => (await code(job)) as null,
+  });
+  await using local = await startLocal({ jobs: [exportRows] });
+  if (outage > 0) local.faults.outage('s3', outage);
+  await local.jobs.submit(exportRows, { key: 'a', input: null });
+  await local.runUntilIdle();
+  return await local.jobs.get(exportRows, 'a');
+}
+
+describe.each<[string, FillStream]>(Object.entries(waysToFill))('an upload with %s', (_, fill) => {
+  it.each<[string, Code]>([
+    ['in run', async (job) => (await write(job, fill)).size],
+    ['in a step', async (job) => (await job.step('write', () => write(job, fill))).size],
+  ])('outlasts an outage of S3 %s', async (_, code) => {
+    const job = await run(code, minutes(20));
+
+    expect(job).toMatchObject({ status: 'succeeded' });
+    expect(job?.status === 'succeeded' && job.output).toBeGreaterThanOrEqual(2_000_000);
+  });
+
+  it.each([
+    [503, 'ServiceUnavailable', 'CreateMultipartUpload', /S3 did not confirm/],
+    [503, 'SlowDown', 'UploadPart', /SlowDown/],
+    [403, 'AccessDenied', 'CreateMultipartUpload', /AccessDenied/],
+  ])('waits if the real adapter gets %d %s for %s', async (status, code, operation, message) => {
+    await using s3 = await startStubEndpoint((_, { method }) =>
+      operation === 'UploadPart' && method === 'POST'
+        ? { body: '<Result><UploadId>1</UploadId></Result>' }
+        : { status, body: `<Error><Code>${code}</Code></Error>` },
+    );
+    const backend = createTestBackend();
+    const { bucket } = onAws({ endpoint: s3.url, bucket: 'files' });
+    const job = countJob(
+      async (attempt) => ({ n: (await write(attempt, fill, createRows(40, mebibyte))).size }),
+      { retry: { maxAttempts: 1 } },
+    );
+    const commands = await submitCommands(backend, job, 'A1');
+
+    const handler = createHandlerOn(job, { ...backend, bucket });
+    await handler(createSqsEvent(...commands), createContext(backend));
+
+    expect(backend.job('count', 'A1')).toMatchObject({
+      status: 'waiting',
+      failures: 0,
+      failure: { message: expect.stringMatching(message) },
+    });
+  });
+});
+
+describe('a job that is still filling its stream', () => {
+  const fillWithDrain = waysToFill['write and drain'];
+
+  it('fails with a mistake in its call, and not with a timeout', async () => {
+    const job = await run((attempt) =>
+      fillWithDrain((stream) => attempt.writeFile('', stream, csv), createRows(20, 100_000)),
+    );
+
+    expect(job).toMatchObject({ failure: { code: 'file-name-invalid' } });
+  });
+
+  it('fails with file-not-bytes if its rows are objects', async () => {
+    const job = await run(async (attempt) => {
+      const pass = new PassThrough({ objectMode: true });
+      const file = attempt.writeFile('rows.csv', pass, csv);
+      await pipeline(Array.from({ length: 100 }, Object), pass);
+      return (await file).size;
+    });
+
+    expect(job).toMatchObject({ failure: { code: 'file-not-bytes' } });
+  });
+
+  it('can catch the error of its own source', async () => {
+    async function* breakOff() {
+      yield* createRows(3, 100_000);
+      throw new Error('row 4 is broken');
+    }
+
+    const job = await run((attempt) =>
+      write(attempt, waysToFill.pipeline, breakOff()).catch(() => {
+        throw permanent('bad-rows', 'a row is broken');
+      }),
+    );
+
+    expect(job).toMatchObject({ failure: { code: 'bad-rows' } });
+  });
+
+  it('can go on without an optional file, if it awaits the upload', async () => {
+    const code: Code = (job) => write(job, waysToFill['a generator']).catch(() => 'no preview');
+
+    expect(await run(code, minutes(20))).toMatchObject({ generation: 1, output: 'no preview' });
+  });
+
+  it('saves a parallel step before the outage ends its attempt', async () => {
+    let charges = 0;
+
+    const job = await run(async (attempt) => {
+      const charge = attempt.step('charge', () => ++charges);
+      const upload = attempt.step('write', () => write(attempt, fillWithDrain));
+      return (await Promise.all([charge, upload]))[0];
+    }, minutes(20));
+
+    expect(job).toMatchObject({ status: 'succeeded', output: 1 });
+  });
+});
