@@ -9,15 +9,14 @@ import { fatal } from '../failures/failure.ts';
 export class AnswerTracker {
   readonly #calls = new Map<unknown, string>();
 
-  /** @param call - names the call in the error's message, such as `job.complete(…)` */
-  track<Answer>(call: string, answer: Answer): Answer {
+  /**
+   * @param call - names the call in the error's message, such as `job.complete(…)`
+   * @param replaced - an earlier answer that has become part of this one
+   */
+  track<Answer>(call: string, answer: Answer, replaced?: unknown): Answer {
+    this.#calls.delete(replaced);
     this.#calls.set(answer, call);
     return answer;
-  }
-
-  /** For an answer that has become part of another one. */
-  forget(answer: unknown): void {
-    this.#calls.delete(answer);
   }
 
   /**

@@ -1,14 +1,12 @@
 import { type CompleteAnswer, isAnswer, isRetryLater } from '../../batch/answers.ts';
 import { throwReturnedError } from '../../batch/returned-values.ts';
 import { fatal } from '../../core/failures/failure.ts';
-import { createCall } from '../../core/invocation/call.ts';
+import { type Call, createCall } from '../../core/invocation/call.ts';
 import { runToEnd } from '../../core/invocation/run-to-end.ts';
 import { formatIssues } from '../../core/values/schema.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
 import type { StepContext } from '../steps/api.ts';
-import type { StepRunner } from '../steps/step-runner.ts';
-
-type StepFunction = (step: StepContext) => unknown;
+import type { StepFunction, StepRunner } from '../steps/step-runner.ts';
 
 const atomicMark = Symbol.for('lanekeeper.atomic');
 
@@ -16,19 +14,13 @@ const atomicMark = Symbol.for('lanekeeper.atomic');
 export const markAtomic = <Code extends StepFunction>(code: Code): Code =>
   Object.assign(code, { [atomicMark]: true });
 
-/** One call of the user's code: of `run`, or of a step's function. */
-interface RunningFunction {
-  hasReadSignal: boolean;
-  /** Rejects if {@link fail} is called. */
-  readonly failure: Promise<unknown>;
-  /** Makes the call end as if the function had thrown this error. The function itself can't be stopped. */
-  fail(error: unknown): void;
-}
+/** One call of `run`, or of a step's function. `reject` ends it as if the function had thrown that error. */
+type RunningFunction = Call & { hasReadSignal?: true };
 
 /** Calls a job's `run` and the functions of its steps, and keeps track of which of them are running. */
 export class JobCode {
   readonly #steps: StepRunner;
-  readonly #run = createRunningFunction();
+  readonly #run: RunningFunction = createCall();
   readonly #runningSteps = new Map<string | undefined, RunningFunction>();
 
   constructor(steps: StepRunner) {
@@ -53,7 +45,7 @@ export class JobCode {
   }
 
   async runStep(name: string, code: StepFunction, context: StepContext): Promise<unknown> {
-    const step = createRunningFunction();
+    const step = createCall();
     this.#runningSteps.set(name, step);
     try {
       return throwReturnedError(await this.#call(step, code, context, () => atomicMark in code));
@@ -79,15 +71,10 @@ export class JobCode {
         const reader = running === this.#run ? this.getCaller() : running;
         reader.hasReadSignal = true;
       },
-      hasAny: () => running.hasReadSignal || this.#run.hasReadSignal,
+      hasAny: () => running.hasReadSignal ?? this.#run.hasReadSignal ?? false,
     };
-    return Promise.race([running.failure, runToEnd(context, code, { reads, staysValid })]);
+    return Promise.race([running.promise, runToEnd(context, code, { reads, staysValid })]);
   }
-}
-
-function createRunningFunction(): RunningFunction {
-  const { promise, reject } = createCall();
-  return { hasReadSignal: false, failure: promise, fail: reject };
 }
 
 /** Throws if the output holds an error, or doesn't match the declaration on which callers rely. */

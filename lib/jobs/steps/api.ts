@@ -1,3 +1,4 @@
+import type { Candidate } from '../../batch/answers.ts';
 import type { Failure } from '../../core/failures/failure.ts';
 import type { Duration, Instant } from '../../core/time.ts';
 import type { Schema } from '../../core/values/schema.ts';
@@ -66,7 +67,8 @@ export interface Steps<Notifications = unknown> {
 }
 
 /** For a value that a step can't save this is a sentence, which the compiler shows in its error. */
-export type CheckedStepValue<T> = [T] extends [Jsonable<T, void>]
+// biome-ignore lint/suspicious/noConfusingVoidType: this is what a step's function returns.
+export type CheckedStepValue<T> = [T] extends [Jsonable<T, void | Candidate>]
   ? unknown
   : [T] extends [QueryResult]
     ? 'a step can not save the result of a query: await it, and return its rows or nothing'

@@ -1,3 +1,4 @@
+import { get, type IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { describe, expect, it } from 'vitest';
@@ -8,7 +9,7 @@ import { startLocal } from '../../../lib/local/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { useFakeCredentials } from '../../aws/support/credentials.ts';
 import { mebibyte } from '../../aws/support/fixtures.ts';
-import { startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
+import { startServer, startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
 import { countJob, submitCommands } from '../../support/count-job.ts';
 import { createRows, type FillStream, waysToFill } from '../../support/filled-streams.ts';
@@ -74,6 +75,24 @@ describe.each<[string, FillStream]>(Object.entries(waysToFill))('an upload with 
       failure: { message: expect.stringMatching(message) },
     });
   });
+});
+
+it('survives an outage of S3 while it passes on a download of node:http', async () => {
+  await using partner = await startServer((_, response) => void response.write('the first rows'));
+  const backend = createTestBackend();
+  backend.bucket.create = () => Promise.reject(new Error('S3 is down'));
+  const closed = Promise.withResolvers<void>();
+  const job = countJob(async (attempt) => {
+    const response = await new Promise<IncomingMessage>((resolve) => get(partner.url, resolve));
+    response.socket.once('close', () => closed.resolve());
+    return { n: (await attempt.writeFile('rows.csv', response, csv)).size };
+  });
+  const commands = await submitCommands(backend, job, 'A1');
+
+  await createHandlerOn(job, backend)(createSqsEvent(...commands), createContext(backend));
+  await closed.promise;
+
+  expect(backend.job('count', 'A1')).toMatchObject({ status: 'waiting' });
 });
 
 describe('a job that is still filling its stream', () => {

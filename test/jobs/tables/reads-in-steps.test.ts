@@ -64,12 +64,23 @@ describe('an unlisted attribute of a row that a step has read', () => {
     expect(local.row('orders', { id: '0' })).toHaveProperty('GSI1PK');
   });
 
-  it('is not erased if an earlier step has scanned more rows than it saves', async () => {
+  it.each<[string, string, (job: Ship) => Promise<unknown>]>([
+    [
+      'after a step that has scanned many rows',
+      '99',
+      (job) => scan(job).then(() => read(job, '99')),
+    ],
+    ['by a scan', '0', (job) => scan(job)],
+    [
+      'by one of many parallel steps',
+      '0',
+      (job) => Promise.all(Array.from({ length: 120 }, (_, id) => read(job, `${119 - id}`))),
+    ],
+  ])('is not erased if it was read %s', async (_, id, first) => {
     const code = async (job: Ship) => {
-      await scan(job);
-      await read(job, '99');
+      await first(job);
       await wait(job);
-      await put(job, '99');
+      await put(job, id);
     };
 
     await using local = await start(code, 250);
