@@ -4,7 +4,7 @@ import { type Classification, classifyFailure, classifyOwnError } from './classi
 import { type ErrorFields, listErrors } from './error-chain.ts';
 import { Failure, type FailureFacts, isFailure, transient, unavailable } from './failure.ts';
 import { describeError } from './failure-text.ts';
-import { showsOutage } from './outages.ts';
+import { isNetworkError, showsOutage } from './outages.ts';
 import { isOwnError } from './own-errors.ts';
 
 /**
@@ -55,14 +55,16 @@ function toFailure(error: unknown, classify: ClassifyError | undefined): Failure
   return transient(isNotFound(Object(error)) ? 'not-found' : 'handler-threw', message, details);
 }
 
-/** `fetch` says only "fetch failed". Its cause knows which host it was, and what went wrong. */
+/** `fetch` says only "fetch failed". Its cause knows what went wrong, and the host unless the connection dropped. */
 function describeConnection(errors: readonly ErrorFields[]): FailureFacts {
   const findText = (...fields: string[]) =>
     errors
       .flatMap((error) => fields.map((field) => error[field]))
       .find((value) => typeof value === 'string');
   const host = findText('hostname', 'host', 'address');
-  return host === undefined ? {} : { host, code: findText('code') };
+  if (host !== undefined) return { host, code: findText('code') };
+  const code = errors.find(isNetworkError)?.['code'];
+  return typeof code === 'string' ? { code } : {};
 }
 
 /** An error of the user's `classify` is ignored, because it would hide the original error. */
