@@ -3,6 +3,7 @@
 import { inspect } from 'node:util';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { parseEnvelope } from '../core/cloud-event.ts';
+import { formatFailure } from '../core/failures/error-names.ts';
 import { settingFailure } from '../core/failures/failure.ts';
 import type { Backend, Observer } from '../core/ports/backend.ts';
 import type { Clock } from '../core/ports/clock.ts';
@@ -338,10 +339,7 @@ function describeLastFailures(telemetry: readonly TelemetryEvent[]): ReadonlyMap
   return new Map(
     telemetry
       .filter((event) => event.kind === 'message-failed')
-      .map(({ messageId, failure }) => [
-        messageId,
-        `, last failed with ${failure.code}: ${failure.message}`,
-      ]),
+      .map(({ messageId, failure }) => [messageId, `, last failed with ${formatFailure(failure)}`]),
   );
 }
 
@@ -368,7 +366,7 @@ function describePendingJob({ sqs }: LocalParts, job: JobRow): string {
   if (job.published < job.lastEvent) return `job ${id}: ${status}, with an unpublished event`;
   if (!sqs.sendTargets.has(targets.job(name)))
     return `job ${id}: no worker for "${name}". Add it to the jobs of startLocal`;
-  const lastFailure = failure ? `, last failed with ${failure.code}: ${failure.message}` : '';
+  const lastFailure = failure ? `, last failed with ${formatFailure(failure)}` : '';
   return `job ${id}: ${status}${reason ? ` (${reason})` : ''}, generation ${generation}${lastFailure}`;
 }
 

@@ -53,7 +53,8 @@ export async function recordStart(
       attempt,
     });
   }
-  await updateFailureRow(delivery, { crashes: crashes + 1 });
+  const startedIn = context.lambdaContext?.awsRequestId;
+  await updateFailureRow(delivery, { crashes: crashes + 1, ...(startedIn && { startedIn }) });
   return { kind: 'run', isRecorded: true };
 }
 

@@ -87,6 +87,9 @@ it("allows the calls of the console's pages and actions in the operator's polici
   ];
   for (const page of [...pages, ...details]) await call(`/${page}`);
   await call('/dead-letters', { queue: 'mails' });
+  const [{ message }] = (await call('/group?name=mails&key=B')).data.causes;
+  const error = await call(`/message-error?queue=mails&id=${message.id}`);
+  expect(error.data).toMatchObject({ failure: { message: 'try later' } });
 
   await act('job', { kind: 'retry', job: { id, generation: 1, status: 'failed' } });
   await act('job', { kind: 'cancel', job: { id: next.id, generation: 0, status: 'waiting' } });

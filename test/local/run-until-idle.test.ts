@@ -78,7 +78,7 @@ describe('runUntilIdle', () => {
     expect(await local.runUntilIdle({ timeout: seconds(1) })).toEqual({
       kind: 'timed-out',
       waiting: [
-        'queue orders.fifo: a message of group A, received 1 times, last failed with handler-threw: Error: no',
+        'queue orders.fifo: a message of group A, received 1 times, last failed with Error: no',
       ],
     });
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });

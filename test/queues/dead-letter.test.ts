@@ -197,13 +197,13 @@ describe('a dead letter', () => {
 
   it('shows operators its reason, or else that SQS moved it', () => {
     expect(parseDeadLetterReason(buildAttributes(createMessage(), failure))).toEqual({
-      code: 'negative-total',
+      error: 'negative-total',
       reason: 'total is -1, at least 0 is right',
       attempt: 4,
     });
     for (const lanekeeper of ['{}', '{"code":1,"reason":null,"attempt":"4"}'])
       expect(parseDeadLetterReason({ lanekeeper })).toEqual({
-        code: 'received-too-often',
+        error: 'received-too-often',
         reason: 'SQS moved it after maxReceiveCount receives, or SNS could not deliver it',
         attempt: undefined,
       });

@@ -19,3 +19,9 @@ export function nameError({ code, message, facts }: Described): string {
   if (typeof connectionCode === 'string') return connectionCode;
   return /^([\w.]{1,64}): /.exec(message)?.[1] ?? code;
 }
+
+/** Returns the name and the message, as in `iban-closed: the account is closed` or `RangeError: too long`. */
+export function formatFailure(failure: Described): string {
+  const prefix = `${nameError(failure)}: `;
+  return failure.message.startsWith(prefix) ? failure.message : prefix + failure.message;
+}

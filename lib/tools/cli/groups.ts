@@ -1,6 +1,12 @@
-import { fatal } from '../../core/failures/failure.ts';
+import { formatFailure } from '../../core/failures/error-names.ts';
+import { type FailureFacts, fatal } from '../../core/failures/failure.ts';
+import { formatCommand } from '../operations/action.ts';
 import { isQueueOrConsumer, listGroupNames } from '../operations/catalog.ts';
+import { formatCount, splitStack } from '../operations/format.ts';
+import type { GroupView } from '../operations/jobs/views.ts';
 import { readGroup } from '../operations/lines/groups.ts';
+import { readMessageError } from '../operations/queues/failing-messages.ts';
+import type { FailingMessageView } from '../operations/queues/views.ts';
 import { listItems } from '../operations/section.ts';
 import type { Source } from '../operations/source.ts';
 import { formatText } from '../operations/text.ts';
@@ -8,7 +14,7 @@ import { runJobAction, runQueueAction } from './actions.ts';
 import { type Arguments, type Command, defineCommand } from './command.ts';
 import { actionOptions, connect, deploymentOptions } from './deployment.ts';
 import { unknownNameError } from './errors.ts';
-import { joinParagraphs } from './format.ts';
+import { alignColumns, joinParagraphs, splitAndIndent } from './format.ts';
 import { formatJobs, toJobJson } from './jobs/list.ts';
 
 const groupArguments: Arguments = {
@@ -20,27 +26,77 @@ const groupArguments: Arguments = {
 
 export const groupsShow = defineCommand({
   arguments: groupArguments,
-  options: deploymentOptions,
-  examples: ['payout seller-7', 'webhooks cust-2'] as const,
+  options: {
+    data: {
+      type: 'boolean',
+      default: false,
+      help: "also show the text and the facts of a message's error, which may be personal",
+    },
+    ...deploymentOptions,
+  },
+  examples: ['payout seller-7', 'webhooks cust-2 --data'] as const,
   async run(shell, options, [name = '', group = '']) {
     const { source, printResult } = await connect(shell, options);
-    const { isBlocked, causes, line } = await readKnownGroup(source, name, group);
+    const view = await readKnownGroup(source, name, group);
+    const { isBlocked, causes, line } = view;
     const jobs = line ? [...line.holders, ...listItems(line.waiting)] : [];
     const sentences = causes.map((cause) => [cause.title, cause.detail].map(formatText).join('. '));
-    const error = jobs[0]?.error ?? causes[0]?.message?.error;
-    const errorText = causes[0]?.message?.message;
-    if (errorText) sentences.push(`${error}: ${errorText}`);
+    const failing = causes[0]?.message;
+    const error = jobs[0]?.error ?? failing?.error;
+    const report = failing && (await readErrorReport(source, failing, options.data));
     const message = sentences.join(' ');
     printResult(
-      { name, group, isBlocked, error, message, jobs: jobs.map(toJobJson) },
+      { name, group, isBlocked, error, message, ...report, jobs: jobs.map(toJobJson) },
       joinParagraphs([
-        [`Group ${group} of ${name} is ${isBlocked ? 'blocked' : 'not blocked'}.`, ...sentences],
+        [`Group ${group} of ${name} ${describeGroup(view)}.`, ...sentences],
+        ...(report ? formatErrorReport(source, view, report) : []),
         formatJobs(jobs, source.backend.clock.now()),
       ]),
     );
     return 'succeeded';
   },
 });
+
+function describeGroup({ isBlocked, causes, line }: GroupView): string {
+  if (isBlocked) return 'is blocked';
+  const isRetrying = causes[0]?.kind === 'retry' || line?.holders[0]?.reason === 'retry';
+  return isRetrying ? 'waits for a retry' : 'is not blocked';
+}
+
+/** Why a message fails. Only `data` may be personal. */
+interface ErrorReport {
+  readonly requestId: string | undefined;
+  readonly stack: string | undefined;
+  readonly data: { readonly message: string; readonly facts: FailureFacts } | undefined;
+}
+
+async function readErrorReport(source: Source, message: FailingMessageView, hasData: boolean) {
+  const error = await readMessageError(source, message);
+  if (error === null) return undefined;
+  const { failure, stack } = error;
+  const data = hasData ? { message: formatFailure(failure), facts: failure.facts } : undefined;
+  return { requestId: message.requestId, stack, data };
+}
+
+/** Leaves out the frames of libraries, so that the user's own line comes first. */
+function formatErrorReport(source: Source, { name, key }: GroupView, report: ErrorReport) {
+  const { requestId, stack, data } = report;
+  const { lines, own } = splitStack(stack ?? '');
+  const others = formatCount(lines.length - own.length, 'frame');
+  const note = own.length < lines.length ? [`--json adds ${others} of libraries and Node.js`] : [];
+  const withData = formatCommand(source, 'groups show', [name, key], { data: true });
+  const fields = {
+    facts: data && Object.keys(data.facts).length > 0 ? JSON.stringify(data.facts) : undefined,
+    'request id': requestId,
+    'show the text': data ? undefined : withData,
+    'find the log': formatCommand(source, 'status', [name]),
+  };
+  return [
+    data ? splitAndIndent(data.message) : [],
+    stack ? splitAndIndent([...own, ...note].join('\n')) : [],
+    alignColumns(Object.entries(fields).filter(([, text]) => text !== undefined)),
+  ];
+}
 
 export const groupsRetry = defineGroupCommand(
   'retry',
@@ -91,6 +147,6 @@ function readKnownGroup(source: Source, name: string, key: string) {
   const withGroups = jobs.filter(({ group }) => group !== undefined);
   const known = [...withGroups, ...queues.filter(isQueueOrConsumer)].map((each) => each.name);
   if ([...known, ...listGroupNames(source.catalog)].includes(name))
-    return readGroup(source, { name, key }, true);
+    return readGroup(source, { name, key });
   throw unknownNameError('job with groups or queue', name, known);
 }

@@ -19,7 +19,7 @@ import { readOverview } from '../operations/overview.ts';
 import { readPostgres } from '../operations/postgres.ts';
 import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
 import { listDeadLetters } from '../operations/queues/dead-letters.ts';
-import { listFailingMessages } from '../operations/queues/failing-messages.ts';
+import { listFailingMessages, readMessageError } from '../operations/queues/failing-messages.ts';
 import { readQueue, readQueues } from '../operations/queues/queues.ts';
 import { readSchedules } from '../operations/schedules.ts';
 import type { Source } from '../operations/source.ts';
@@ -74,7 +74,7 @@ function createReadRoutes(consoleSource: ConsoleSource) {
         const options = { countsAllChildren: countsAllChildren === 'true' };
         return answer(c, detail, (source) => readJob(source, id, options));
       })
-      // Only this route, /dead-letters and /failures with `hasMessages` return data that may be personal.
+      // Only this route, /message-error, /dead-letters and /failures with `hasMessages` may return personal data.
       .get('/job/data', validate('query', schemas.jobQuery), (c) =>
         answer(c, detail, (source) => readJobData(source, c.req.valid('query').id)),
       )
@@ -99,6 +99,9 @@ function createQueueRoutes(consoleSource: ConsoleSource) {
       )
       .get('/failing-messages', validate('query', schemas.nameQuery), (c) =>
         answer(c, list, (source) => listFailingMessages(source, c.req.valid('query'))),
+      )
+      .get('/message-error', validate('query', schemas.messageQuery), (c) =>
+        answer(c, intervals.detail, (source) => readMessageError(source, c.req.valid('query'))),
       )
       // It is a POST, because SQS hides the dead letters from others while they are listed.
       .post('/dead-letters', validate('json', schemas.deadLettersRequest), (c) =>

@@ -38,6 +38,7 @@ export const jobQuery = v.object({ id: jobId, countsAllChildren: v.optional(v.li
 export const groupQuery = v.object({ name: text, key: text });
 export const limitsQuery = v.object({ name: optionalText, key: optionalText });
 export const queueQuery = v.object({ name: text });
+export const messageQuery = v.object({ queue: text, id: text });
 export const deadLettersRequest = v.object({ queue: text });
 export const jobsQuery = v.object({
   tab: v.optional(v.picklist(['all', 'active', 'waiting', 'retrying', 'failed'] as const)),

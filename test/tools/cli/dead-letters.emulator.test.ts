@@ -86,7 +86,7 @@ describe('lanekeeper dead-letters', () => {
 
   it('does not blame SQS for a dead letter that had space only for its code', () => {
     expect(parseDeadLetterReason({ [deadLetterAttribute]: '{"code":"bad"}' })).toEqual({
-      code: 'bad',
+      error: 'bad',
       reason: 'the message had no space for the reason. See the log of its function',
     });
   });

@@ -26,7 +26,7 @@ describe('the list of dead letters', () => {
     const first = await listDeadLetters(shop.source, 'mails');
 
     expect([first.kind, first.value.length]).toEqual(['cut-off', 10]);
-    expect(first.value[0]).toMatchObject({ groupId: 'A', code: 'bad', body: '"A0"' });
+    expect(first.value[0]).toMatchObject({ groupId: 'A', error: 'bad', body: '"A0"' });
     expect(await listDeadLetters(shop.source, 'mails')).toEqual(first);
   });
 });

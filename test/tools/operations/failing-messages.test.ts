@@ -121,7 +121,9 @@ describe('a message that blocks its group', () => {
 
     await shop.act('skip-message');
 
-    const reason = expect.stringMatching(/^an operator has skipped .* Its error: .*RangeError/);
+    const reason = expect.stringMatching(
+      /^an operator has skipped .* Its error: RangeError: too long$/,
+    );
     expect(shop.queue.deadLetters()).toMatchObject([{ reason }]);
     expect(shop.local.telemetry('message-dead-lettered')).toMatchObject([{ attempt }]);
   });

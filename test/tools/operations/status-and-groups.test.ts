@@ -146,14 +146,14 @@ describe('lanekeeper groups', () => {
     const { lanekeeper, settle, handled, broken } = await blockGroups();
     broken.clear();
 
-    const blocked = await lanekeeper('groups show webhooks cust-2 --json');
+    const blocked = await lanekeeper('groups show webhooks cust-2 --json --data');
     const { code } = await lanekeeper(`groups ${verb} webhooks cust-2`);
     await settle();
 
     expect(parseJsonLines(blocked.stdout)).toMatchObject([
       { name: 'webhooks', group: 'cust-2', isBlocked: true, error: 'RangeError' },
     ]);
-    expect(blocked.stdout).toMatch(/ RangeError: \w/);
+    expect(blocked.stdout).toMatch(/"RangeError: too long"/);
     expect([code, handled]).toEqual([0, expected]);
   });
 

@@ -1,6 +1,7 @@
 // Turns a job's row into the rows of its waterfall. The row has all steps and waits, but only the last attempt, the last
 // ten that didn't succeed, and the last wait for a turn, a slot and the rate.
 
+import { nameError } from '../../../core/failures/error-names.ts';
 import type { Instant } from '../../../core/time.ts';
 import { hasEnded, type JobRow, type PastAttempt } from '../../../jobs/row/job-row.ts';
 import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
@@ -89,7 +90,7 @@ function createStep(job: JobRow, name: string): Span {
   const { failure, generation, time: end } = record;
   const facts = toFacts({
     'Saved by': say`attempt ${String(generation)}`,
-    Failure: failure && say`${code(failure.code)}, which the job caught`,
+    Failure: failure && say`${code(nameError(failure))}, which the job caught`,
     ...key,
   });
   return { ...common, state: failure ? 'failed' : 'done', end, facts };

@@ -49,18 +49,13 @@ export async function readGroups(source: JobSource, name?: string): Promise<Grou
  * Reads one group, and why it doesn't move. It throws if the group itself can't be read.
  *
  * `name` is that of a job, of the group that several jobs share, or of a queue or consumer.
- * `showsError` adds the text of a failing message's error, which may be personal.
  */
-export async function readGroup(
-  source: Source,
-  { name, key }: LineName,
-  showsError = false,
-): Promise<GroupView> {
+export async function readGroup(source: Source, { name, key }: LineName): Promise<GroupView> {
   const { jobs, queues } = source.catalog;
   const groupName = jobs.find((job) => job.name === name || job.group === name)?.group;
   const hasMessages = queues.some((queue) => queue.name === name && queue.kind !== 'job');
   return groupName === undefined && hasMessages
-    ? readMessageGroup(source, { name, key }, showsError)
+    ? readMessageGroup(source, { name, key })
     : readJobGroup(source, { name: groupName ?? name, key });
 }
 
@@ -72,12 +67,8 @@ async function readJobGroup(source: JobSource, { name, key }: LineName): Promise
   return { name, key, isBlocked: line.isBlocked, causes: await readCauses(source, front), line };
 }
 
-async function readMessageGroup(
-  source: Source,
-  { name, key }: LineName,
-  hasMessages: boolean,
-): Promise<GroupView> {
-  const failing = await listFailingMessages(source, { name, hasMessages });
+async function readMessageGroup(source: Source, { name, key }: LineName): Promise<GroupView> {
+  const failing = await listFailingMessages(source, { name });
   if (failing.kind === 'failed') throw new Error(failing.reason);
   const message = findFirstOfGroup(failing.value, key);
   if (message === undefined) {

@@ -23,7 +23,7 @@ import type { Source } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
 import { findQueue, getSqsName } from './find-queue.ts';
 import { readView } from './queues.ts';
-import type { FailingMessageView } from './views.ts';
+import type { FailingMessageView, MessageError } from './views.ts';
 
 /** Retries or skips the first message of a group. */
 export interface MessageAction {
@@ -57,7 +57,7 @@ export async function readFailingMessages(
   hasMessages = false,
 ): Promise<Section<readonly FailingMessageView[]>> {
   return mapSection(await readSection(() => readMessages(source, queue)), (messages) =>
-    messages.map(({ receiptHandles: _, failure, ...view }) => ({
+    messages.map(({ receiptHandles: _handles, stack: _stack, failure, ...view }) => ({
       ...view,
       message: hasMessages ? shortenMessage(failure, view.error) : undefined,
     })),
@@ -91,6 +91,19 @@ async function readMessages({ backend, queues }: Source, queue: CatalogQueue) {
   if (waiting + inFlight === 0) return found([]);
   messages.sort((a, b) => Number(b.isBlocking) - Number(a.isBlocking) || a.since - b.since);
   return found(messages, rows.kind === 'cut-off');
+}
+
+/**
+ * Reads the error of one message, or `null` if it no longer fails. On a deployment, show its text only when the
+ * operator asks for it.
+ */
+export async function readMessageError(
+  source: Source,
+  { queue, id }: Pick<FailingMessageView, 'queue' | 'id'>,
+): Promise<MessageError | null> {
+  const key = failureRowKey(getSqsName(await findQueue(source, queue)), id);
+  const { failing } = parseFailureRow(await source.backend.store.read(tables.messages, key));
+  return failing ? { failure: failing.failure, stack: failing.stack } : null;
 }
 
 /**

@@ -24,7 +24,8 @@ export interface QueueTotals extends Pick<QueueView, 'name' | 'deadLetters'> {
 }
 
 /** A message whose last attempt has failed. In a FIFO queue, the rest of its group waits behind it. */
-export interface FailingMessageView extends Pick<Failing, 'attempts' | 'since' | 'nextAttemptAt'> {
+export interface FailingMessageView
+  extends Pick<Failing, 'attempts' | 'since' | 'nextAttemptAt' | 'requestId'> {
   readonly id: string;
   /** The failure's code, or the name of its error. */
   readonly error: string;
@@ -38,14 +39,19 @@ export interface FailingMessageView extends Pick<Failing, 'attempts' | 'since' |
   readonly isBlocking: boolean;
 }
 
+/** The error of a failing message. Its text and its facts may be personal. */
+export type MessageError = Pick<Failing, 'failure' | 'stack'>;
+
 export interface DeadLetterView {
   readonly id: string;
   /** Empty for most messages of a standard queue. */
   readonly groupId: string;
   readonly failedAt: Instant;
-  readonly code: string;
+  /** The failure's code, or the name of its error. */
+  readonly error: string;
   readonly reason: string;
   readonly attempt: number | undefined;
+  readonly requestId: string | undefined;
   readonly body: string;
 }
 

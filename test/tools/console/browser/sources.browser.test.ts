@@ -178,6 +178,7 @@ function testEverySource(getPayouts: () => Payouts, kind: 'in memory' | 'deploye
 
     await page.getByText('{"note":"the-body"}').waitFor();
     expect(await page.getByRole('main').textContent()).toContain('address-unknown');
+    await page.getByText(/^Request id \S+$/).waitFor();
   });
 
   it('leads from the overview to a group that a failed job blocks, and lets it go on', async () => {

@@ -1,13 +1,15 @@
+import { formatFailure, nameError } from '../../../../core/failures/error-names.ts';
 import type { FailureText } from '../../../../core/failures/failure-text.ts';
 import { Json } from './json.tsx';
 
-export function FailureMessage({ failure: { code, message, facts } }: { failure: FailureText }) {
+export function FailureMessage({ failure }: { failure: FailureText }) {
+  const name = nameError(failure);
   return (
     <div class="failure">
       <b class="red">
-        <code class="red">{code}</code> {message}
+        <code class="red">{name}</code> {formatFailure(failure).slice(`${name}: `.length)}
       </b>
-      {Object.keys(facts).length > 0 && <Json value={facts} />}
+      {Object.keys(failure.facts).length > 0 && <Json value={failure.facts} />}
     </div>
   );
 }

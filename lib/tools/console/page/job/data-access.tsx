@@ -4,19 +4,20 @@ import type { JobData } from '../../../operations/jobs/views.ts';
 import { Unreadable } from '../components/section.tsx';
 import type { Poll } from '../use-poll.ts';
 
-/** The data of a job that may be personal. One click reveals all of it. */
-export interface DataAccess extends Poll<JobData> {
+/** The data of a job or a message that may be personal. One click reveals all of it. */
+export interface DataAccess<Data = JobData> extends Poll<Data> {
   /** Missing once the data has been asked for. */
   readonly reveal: (() => void) | undefined;
 }
 
-interface RevealedProps {
-  readonly access: DataAccess;
+interface RevealedProps<Data> {
+  readonly access: DataAccess<Data>;
   readonly label: string;
-  readonly children: (data: JobData) => ComponentChildren;
+  readonly children: (data: Data) => ComponentChildren;
 }
 
-export function Revealed({ access: { answer, error, reveal }, label, children }: RevealedProps) {
+export function Revealed<Data>({ access, label, children }: RevealedProps<Data>) {
+  const { answer, error, reveal } = access;
   if (reveal)
     return (
       <div class="hidden-data">
@@ -28,5 +29,5 @@ export function Revealed({ access: { answer, error, reveal }, label, children }:
       </div>
     );
   if (answer) return <>{children(answer.data)}</>;
-  return error ? <Unreadable subject="the job's data" reason={error.message} /> : null;
+  return error ? <Unreadable subject="the data" reason={error.message} /> : null;
 }

@@ -1,11 +1,8 @@
-import { formatCount } from '../../../operations/format.ts';
-
-const libraryFrame = /^\s*at .*(node_modules|\bnode:|<anonymous>\)|\(index \d+\))/;
+import { formatCount, splitStack } from '../../../operations/format.ts';
 
 /** Shows the frames of the user's own code, and the whole trace after a click. */
 export function StackTrace({ stack }: { stack: string }) {
-  const lines = stack.split('\n').map((line) => line.replace(/^ +/, ''));
-  const own = lines.filter((line) => !libraryFrame.test(line));
+  const { lines, own } = splitStack(stack);
   return (
     <div class="stack-trace">
       <pre>{own.join('\n')}</pre>

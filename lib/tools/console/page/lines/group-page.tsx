@@ -6,6 +6,7 @@ import { Finding } from '../components/finding.tsx';
 import { type Look, looks } from '../components/looks.ts';
 import { Title } from '../components/title.tsx';
 import { OfferButtons } from '../job/job-buttons.tsx';
+import { ErrorCard } from '../queues/error-card.tsx';
 import { MessageButtons } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
@@ -34,6 +35,9 @@ export function GroupPage() {
               )}
               <Chain causes={causes} />
             </section>
+            {causes.map(
+              ({ message }) => message && <ErrorCard key={message.id} message={message} />,
+            )}
             {line && (
               <Card title="Unfinished jobs" note="in the order in which they run" end={allJobs}>
                 <LineTable line={line} />

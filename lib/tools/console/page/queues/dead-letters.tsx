@@ -75,7 +75,7 @@ function DeadLetter({
   return (
     <Finding
       look={looks.failed}
-      title={say`A message${letter.groupId && ` of ${letter.groupId}`} failed at ${time(letter.failedAt)} with ${code(letter.code)}`}
+      title={say`A message${letter.groupId && ` of ${letter.groupId}`} failed at ${time(letter.failedAt)} with ${code(letter.error)}`}
       detail={[letter.reason]}
       buttons={
         <>
@@ -84,6 +84,11 @@ function DeadLetter({
         </>
       }
     >
+      {letter.requestId && (
+        <p>
+          Request id <code>{letter.requestId}</code>
+        </p>
+      )}
       <pre>{letter.body}</pre>
     </Finding>
   );

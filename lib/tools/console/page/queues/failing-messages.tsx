@@ -1,5 +1,6 @@
 import type { FailingMessageView } from '../../../operations/queues/views.ts';
 import type { Section } from '../../../operations/section.ts';
+import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
 import { Card } from '../components/card.tsx';
@@ -49,7 +50,14 @@ const columns: readonly Column<FailingMessageView>[] = [
   },
   {
     title: 'Error',
-    render: (row) => <ErrorCell {...row} blocks={row.isBlocking && 'its group'} />,
+    render: (row) => (
+      <>
+        <ErrorCell {...row} blocks={row.isBlocking && 'its group'} />
+        <a class="link" href={toAddress({ kind: 'group', name: row.queue, key: row.group })}>
+          Why it fails
+        </a>
+      </>
+    ),
   },
   { title: 'Attempts', class: 'number', render: ({ attempts }) => attempts },
   { title: 'First', class: 'wide', render: ({ since }) => <Time time={since} /> },
