@@ -2,21 +2,38 @@ import { groupIndex } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/lines/settings.ts';
 import { createJobId } from '../../../jobs/row/job-row.ts';
 import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
-import { listGroupNames, listLimits } from '../catalog.ts';
-import { found, readSection } from '../section.ts';
-import type { JobSource } from '../source.ts';
+import type { CatalogQueue } from '../../../plan/catalog.ts';
+import { isQueueOrConsumer, listGroupNames, listLimits } from '../catalog.ts';
+import {
+  describeFailingMessage,
+  findFirstOfGroup,
+  readFailingMessages,
+} from '../queues/failing-messages.ts';
+import { found, listItems, mapSection, readSection } from '../section.ts';
+import type { JobSource, Source } from '../source.ts';
 import { say } from '../text.ts';
 import { queryRows } from './indexes.ts';
 import { isJobId } from './rows.ts';
 import { describeState } from './state.ts';
 import type { Match, SearchView } from './views.ts';
 
-/** Finds the jobs, groups and limits with exactly this key, or the job with this id. It reads one row for each name. */
-export function search(source: JobSource, text: string): Promise<SearchView> {
+/**
+ * Finds the jobs, groups and limits with exactly this key, or the job with this id. It reads one row for each name, and
+ * as many failing messages of each queue as the overview does.
+ */
+export function search(source: Source, text: string): Promise<SearchView> {
   return readSection(async () => {
-    const finders = [findJobs, findLines];
-    const matches = await Promise.all(text === '' ? [] : finders.map((find) => find(source, text)));
-    return found(matches.flat());
+    if (text === '') return found([]);
+    const queues = source.catalog.queues.filter(isQueueOrConsumer);
+    const [jobs, lines, ...ofQueues] = await Promise.all([
+      findJobs(source, text),
+      findLines(source, text),
+      ...queues.map((queue) => findFailingGroup(source, queue, text)),
+    ]);
+    const matches = [...jobs, ...lines, ...ofQueues.flatMap(listItems)];
+    const gap = ofQueues.find(({ kind }) => kind !== 'read');
+    // A queue that can't be read must not hide the other matches.
+    return gap?.kind === 'failed' && matches.length === 0 ? gap : found(matches, gap !== undefined);
   });
 }
 
@@ -47,4 +64,16 @@ async function findLines({ backend, catalog }: JobSource, key: string): Promise<
     ...listLimits(catalog).flatMap(({ name, hasKey }) => (hasKey ? find('limit', name) : [])),
   ]);
   return matches.flat();
+}
+
+/** SQS can't list the messages of a group, so a queue's group is known only while its first message fails. */
+async function findFailingGroup(source: Source, queue: CatalogQueue, key: string) {
+  const { name } = queue;
+  return mapSection(await readFailingMessages(source, queue), (messages): readonly Match[] => {
+    const first = findFirstOfGroup(messages, key);
+    if (first === undefined) return [];
+    const state = describeFailingMessage(first, source.backend.clock.now());
+    const detail = say`A group of ${name}. Its first message ${state}`;
+    return [{ title: say`${key}`, detail, to: { kind: 'group', name, key } }];
+  });
 }

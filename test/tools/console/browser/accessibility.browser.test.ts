@@ -1,4 +1,5 @@
 import axe from 'axe-core';
+import { seconds } from 'lanekeeper';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
@@ -23,6 +24,8 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     'group',
     'limits',
     'queues',
+    'queue',
+    'message-group',
     'schedules',
     'events',
   ] as const;
@@ -47,6 +50,17 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     const page = await open(scene.writable, address);
     await page.getByRole('button', { name: button }).click();
     await page.getByText(text).first().waitFor();
+
+    expect(await findProblems(page)).toEqual([]);
+  });
+
+  it("a queue's group, with the error and the stack trace of its message", async () => {
+    await using ownScene = await startScene();
+    await ownScene.local.queue('webhooks.fifo').send({ reference: 'T-1' }, { group: 'seller-1' });
+    await ownScene.local.clock.advance(seconds(1));
+    const page = await open(ownScene.writable, 'group?name=webhooks&key=seller-1');
+    await page.getByRole('button', { name: 'Show failure and stack trace' }).click();
+    await page.getByText('With 1 frame of libraries').click();
 
     expect(await findProblems(page)).toEqual([]);
   });
@@ -78,6 +92,10 @@ describe('the keyboard alone', () => {
     const button = page.getByRole('button', { name: 'Cancel po-20931' });
 
     await keyboard.type('/seller-4821\n');
+    // The queue of webhooks has a group with this key too.
+    await page.getByText('A group of webhooks').waitFor();
+    await tabTo(page, 'Open group');
+    await keyboard.press('Enter');
     await button.waitFor();
     await tabTo(page, 'Cancel po-20931…');
     await keyboard.press('Enter');

@@ -64,6 +64,34 @@ describe('after a bad deployment', () => {
     expect(deployment.runs.toSorted()).toEqual(keys.toSorted());
   });
 
+  it("a search finds a queue's failing group, whose error is sent only after a click", async () => {
+    const { local, webhooks, openConsole } = startBadDeployment();
+    await local.queue(webhooks).send('bad', { group: 'cust-2' });
+    await local.clock.advance(seconds(1));
+    const page = await openConsole();
+    const bodies: string[] = [];
+    await page.route('**/api/**', async (route) => {
+      const response = await route.fetch();
+      bodies.push(await response.text());
+      await route.fulfill({ response });
+    });
+
+    await page.getByLabel('Search for a key').fill('cust-2');
+    await page.keyboard.press('Enter');
+    await page.getByRole('link', { name: 'Open queue' }).click();
+    await page.getByRole('link', { name: 'Why it fails' }).click();
+    await page.getByText(/^Request id \w+$/).waitFor();
+    expect(bodies.join()).toContain('RangeError');
+    expect(bodies.join()).not.toMatch(/Invalid time value|failures\.browser/);
+    await page.getByRole('button', { name: 'Show failure and stack trace' }).click();
+
+    await page.getByText('RangeError Invalid time value').waitFor();
+    expect(await page.locator('main pre').first().textContent()).toMatch(
+      /^RangeError\nat .*failures\.browser\.test\.ts:\d+/,
+    );
+    await page.unrouteAll({ behavior: 'wait' });
+  });
+
   it('the message that blocks a group can be retried now, and skipped', async () => {
     const { local, webhooks, deployment, openConsole } = startBadDeployment();
     for (const body of ['bad', 'next']) await local.queue(webhooks).send(body, { group: 'cust-2' });

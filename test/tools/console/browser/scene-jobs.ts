@@ -114,7 +114,7 @@ export function defineMarketplace(work: (duration: Duration) => Promise<void>) {
     name: 'webhooks',
     schema: Message,
     poison: 'block',
-    async handle() {},
+    handle: () => Promise.reject(createUploadError()),
   });
   const mails = defineQueue({
     name: 'mails',

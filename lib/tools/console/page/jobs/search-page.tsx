@@ -28,7 +28,7 @@ export function SearchPage() {
             <ListSection
               section={section}
               subject="the matches"
-              empty="No job, group or limit has this key or ID. It must match exactly."
+              empty="No job, group or limit has this key or ID. It must match exactly. The group of a queue or consumer is found only while one of its messages fails."
             >
               {(matches) => (
                 <ul class="findings">

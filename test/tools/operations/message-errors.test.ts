@@ -1,0 +1,151 @@
+import * as v from 'valibot';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import {
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  type HandlerContext,
+  hours,
+  seconds,
+} from '../../../lib/index.ts';
+import { crashWorker } from '../../../lib/local/index.ts';
+import { search } from '../../../lib/tools/operations/jobs/search.ts';
+import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
+import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
+import { createCli, parseJsonLines } from '../../support/cli.ts';
+import { startLocalSource } from '../../support/local-source.ts';
+import { denyReads } from './project.ts';
+
+function readAddress(): never {
+  throw new TypeError('ada@example.com has no street\nand no city');
+}
+
+/** What `fetch` throws if the server closes the connection. It names no host. */
+function dropConnection(): never {
+  const cause = Object.assign(new Error('other side closed'), { code: 'UND_ERR_SOCKET' });
+  throw new TypeError('fetch failed', { cause });
+}
+
+/** The group `p-9` fails in a queue of each kind, and in the consumer of the job `proof`. */
+async function startParcels(fail: () => unknown = readAddress) {
+  const requestIds = new Map<string, string>();
+  const failIn = (name: string) => async (_: unknown, context: HandlerContext) => {
+    requestIds.set(name, context.lambdaContext.awsRequestId);
+    await fail();
+  };
+  const common = { schema: v.string(), retry: { maxAttempts: 3, maxUnavailable: hours(1) } };
+  const queues = [
+    defineQueue({ ...common, name: 'scans', handle: failIn('scans') }),
+    defineQueue({ ...common, name: 'batches', handleBatch: failIn('batches') }),
+    defineQueue({ ...common, name: 'polled', runOn: 'container', handle: failIn('polled') }),
+  ];
+  const proof = defineJob({ name: 'proof', input: v.string(), group: (id) => id, async run() {} });
+  const mail = defineConsumer({ name: 'mail', events: [proof], handle: failIn('mail') });
+  const { local, source, store } = startLocalSource({ queues, jobs: [proof], consumers: [mail] });
+  onTestFinished(async () => local[Symbol.asyncDispose]());
+  const send = async (name: string) => {
+    if (name === 'mail') await local.jobs.submit(proof, { key: 'first', input: 'p-9' });
+    else await local.queue(`${name}.fifo`).send('scan', { group: 'p-9' });
+    await local.clock.advance(seconds(1));
+  };
+  return { local, source, store, requestIds, send, lanekeeper: createCli(source) };
+}
+
+describe('a failing message', () => {
+  it.each(['scans', 'batches', 'polled', 'mail'])(
+    'of %s is found by its group, and shows its error, its own line and its request id',
+    async (name) => {
+      const { source, requestIds, send, lanekeeper } = await startParcels();
+      await send(name);
+
+      const { stdout } = await lanekeeper(`groups show ${name} p-9 --data`);
+
+      expect(stdout).toContain(`Group p-9 of ${name} waits for a retry.\n`);
+      expect(stdout).toContain('\nTypeError: ada@example.com has no street\n  and no city\n');
+      expect(stdout).toMatch(/\nTypeError\n {2}at readAddress .*message-errors\.test\.ts:\d+/);
+      expect(stdout).toMatch(new RegExp(`\nrequest id +${requestIds.get(name)}\n`));
+      expect(await search(source, 'p-9')).toMatchObject({
+        kind: 'read',
+        value: expect.arrayContaining([
+          expect.objectContaining({ to: { kind: 'group', name, key: 'p-9' } }),
+        ]),
+      });
+      expect(await search(source, 'p-')).toEqual({ kind: 'read', value: [] });
+    },
+  );
+
+  it("keeps its error's text to itself until an operator asks for it", async () => {
+    const { source, send, lanekeeper } = await startParcels();
+    await send('scans');
+
+    const text = await lanekeeper('groups show scans p-9');
+    const json = await lanekeeper('groups show scans p-9 --json');
+    const pages = [
+      await readGroup(source, { name: 'scans', key: 'p-9' }),
+      await search(source, 'p-9'),
+    ];
+
+    expect(JSON.stringify([text, json, pages])).not.toContain('ada@');
+    expect(JSON.stringify(pages)).not.toContain('readAddress');
+    expect(text.stdout).toContain('lanekeeper groups show scans p-9 --data');
+    expect(parseJsonLines(json.stdout)).toMatchObject([
+      { error: 'TypeError', stack: expect.stringContaining('readAddress') },
+    ]);
+  });
+
+  it('is counted although its error and its stack are larger than a row', async () => {
+    const { store, send } = await startParcels(() => {
+      const error = new Error('ü'.repeat(500_000));
+      throw Object.assign(error, { stack: `Error\n    at \ud800${'ü'.repeat(500_000)}:1:1` });
+    });
+
+    await send('scans');
+
+    const [row] = store.all('messages');
+    expect(row).toMatchObject({ failures: 1 });
+    expect(Buffer.byteLength(JSON.stringify(row))).toBeLessThan(8_192);
+  });
+
+  it('hides no other match of a search if it cannot be read, and is not reported as missing', async () => {
+    const { source, send } = await startParcels();
+    await send('mail');
+    const denied = denyReads(source, /^failures#scans/);
+
+    expect(await search(denied, 'first')).toMatchObject({ kind: 'cut-off', value: { length: 1 } });
+    expect(await search(denied, 'p-1')).toEqual({ kind: 'failed', reason: 'access denied' });
+  });
+});
+
+describe('a dead letter', () => {
+  it.each([
+    ['TypeError', readAddress],
+    ['UND_ERR_SOCKET', dropConnection],
+  ])('is called %s as while it failed, and --error takes that name', async (error, fail) => {
+    const { local, source, requestIds, send, lanekeeper } = await startParcels(fail);
+    await send('scans');
+    const failing = await lanekeeper('groups show scans p-9 --json');
+    await local.clock.advance(hours(2));
+
+    const [letter] = (await listDeadLetters(source, 'scans')).value;
+    const list = await lanekeeper(`dead-letters list scans --error ${error} --id ${letter?.id}`);
+
+    expect(parseJsonLines(failing.stdout)).toMatchObject([{ error }]);
+    expect(letter).toMatchObject({ error });
+    expect(list.stdout).toContain(`\nrequest id  ${requestIds.get('scans')}\n`);
+  });
+
+  it.each([
+    ['crashed', crashWorker],
+    ['skipped', readAddress],
+  ])('that has %s has the request id of its last run', async (error, fail) => {
+    const { local, source, requestIds, send, lanekeeper } = await startParcels(fail);
+    await send('scans');
+
+    if (error === 'skipped') await lanekeeper('groups skip scans p-9');
+    await local.clock.advance(hours(1));
+
+    expect((await listDeadLetters(source, 'scans')).value).toMatchObject([
+      { error, requestId: requestIds.get('scans') ?? 'none' },
+    ]);
+  });
+});
