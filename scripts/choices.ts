@@ -41,7 +41,7 @@ const suites = {
   ),
   scale: choice(
     '100,000 jobs in memory',
-    `LANEKEEPER_SCALE=100000 ${vitest('slow')} test/jobs/engine/scale.slow.test.ts`,
+    `LANEKEEPER_SCALE=100000 ${vitest('slow')} test/jobs/scenarios/scale.slow.test.ts`,
   ),
   model: choice('every state of each model of a job', `${node} test/proofs/model/main.ts`),
   mutation: choice(

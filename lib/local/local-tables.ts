@@ -1,8 +1,8 @@
 import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { outageError } from '../core/ports/commit.ts';
-import { commitWithSubmissions } from '../jobs/client/commit-submissions.ts';
-import { describeRefusal, prepareWrites } from '../jobs/tables/prepare-writes.ts';
+import { commitWithSubmissions } from '../jobs/submit/commit-submissions.ts';
+import { describeRefusal, prepareWrites } from '../jobs/submit/prepare-writes.ts';
 import { createTableReader, type Tables } from '../jobs/tables/reader.ts';
 import type { Usable } from '../jobs/tables/uses.ts';
 import type { Writes } from '../jobs/tables/writes.ts';

@@ -4,10 +4,10 @@ import { fatal } from '../core/failures/failure.ts';
 import { checkKeyText, type GroupId, type JobId } from '../core/ids.ts';
 import type { Instant } from '../core/time.ts';
 import { tryParseJson } from '../core/values/json.ts';
-import type { CheckedRequest } from '../jobs/client/job-request.ts';
-import { maxConcurrency } from '../jobs/lines/settings.ts';
+import { maxConcurrency } from '../jobs/definition/line-settings.ts';
 import { createJobId, type JobLimit } from '../jobs/row/job-row.ts';
 import type { Notification } from '../jobs/steps/waits/notifications.ts';
+import type { CheckedRequest } from '../jobs/submit/job-request.ts';
 
 /** What a row of the target `jobs` asks for. */
 export type JobCall = { readonly id: JobId; readonly name: string; readonly key: string } & (

@@ -1,4 +1,4 @@
-import { Requests } from '../core/invocation/requests.ts';
+import { Requests } from '../core/invocation/call-tracker.ts';
 import { type Database, noTransactionFailure } from './database.ts';
 import type { Waker } from './waker.ts';
 

@@ -6,8 +6,8 @@ import { targets } from '../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Instant } from '../core/time.ts';
 import { seconds } from '../core/time.ts';
-import { createEarlySend } from '../jobs/outbox/early-send.ts';
-import type { Send } from '../jobs/outbox/send-batches.ts';
+import { createEarlySend } from '../jobs/engine/early-send.ts';
+import type { Send } from '../jobs/engine/send-batches.ts';
 import type { Host } from './database.ts';
 
 /**

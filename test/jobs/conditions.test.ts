@@ -4,19 +4,19 @@ import type { Row, Write } from '../../lib/core/ports/store.ts';
 import { durations } from '../../lib/core/resources/resources.ts';
 import { hours, seconds } from '../../lib/core/time.ts';
 import { permanent } from '../../lib/index.ts';
-import { buildClaimWrite } from '../../lib/jobs/attempt/claim.ts';
-import type { Ending } from '../../lib/jobs/attempt/ending/end-attempt.ts';
-import { buildEnding } from '../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite } from '../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../lib/jobs/client/operator-actions.ts';
-import type { Decision } from '../../lib/jobs/engine.ts';
+import type { Decision } from '../../lib/jobs/engine/engine.ts';
+import { buildMark, buildPostponement, buildTransition } from '../../lib/jobs/engine/job-writes.ts';
+import { buildClaimWrite } from '../../lib/jobs/handler/claim.ts';
+import type { Ending } from '../../lib/jobs/handler/end-attempt.ts';
+import { buildEnding } from '../../lib/jobs/handler/ending-write.ts';
 import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
 import { type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/row/job-row.ts';
-import { buildMark, buildPostponement, buildTransition } from '../../lib/jobs/row/job-writes.ts';
 import { buildCommitWrite } from '../../lib/jobs/steps/commit-step.ts';
 import { buildSaveWrite } from '../../lib/jobs/steps/save-write.ts';
 import { decideNotification } from '../../lib/jobs/steps/waits/notifications.ts';

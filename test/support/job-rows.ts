@@ -3,8 +3,8 @@ import type { Random } from '../../lib/core/ports/clock.ts';
 import type { Row, Write } from '../../lib/core/ports/store.ts';
 import { addDuration, type Instant } from '../../lib/core/time.ts';
 import { minutes } from '../../lib/index.ts';
-import type { ClaimRequest } from '../../lib/jobs/attempt/claim-request.ts';
-import { buildCrash } from '../../lib/jobs/attempt/ending/crash.ts';
+import type { ClaimRequest } from '../../lib/jobs/handler/claim-request.ts';
+import { buildCrash } from '../../lib/jobs/outbox/crash.ts';
 import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/row/job-row.ts';
 import { packEvent, packFields, unpackJob } from '../../lib/jobs/row/row-format.ts';
 

@@ -1,5 +1,5 @@
 import type { Backend, Job, JobRequest } from '../../lib/index.ts';
-import { prepareWrites } from '../../lib/jobs/tables/prepare-writes.ts';
+import { prepareWrites } from '../../lib/jobs/submit/prepare-writes.ts';
 
 /** Returns the writes of the store for a submission, as `transactItems` does. It commits nothing. */
 export async function prepareSubmission(

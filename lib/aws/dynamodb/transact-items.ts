@@ -1,8 +1,8 @@
 import type { TransactWriteItem } from '@aws-sdk/client-dynamodb';
 import { fatal } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
-import { arrangeSubmissions } from '../../jobs/client/arrange-submissions.ts';
-import { prepareWrites } from '../../jobs/tables/prepare-writes.ts';
+import { arrangeSubmissions } from '../../jobs/submit/arrange-submissions.ts';
+import { prepareWrites } from '../../jobs/submit/prepare-writes.ts';
 import type { Usable } from '../../jobs/tables/uses.ts';
 import type { Writes } from '../../jobs/tables/writes.ts';
 import { buildTransactItem } from './dynamo-format.ts';

@@ -2,7 +2,7 @@
 // process ends with it, so a crash doesn't show who caused it. A job or a message that was in a recorded crash is a
 // *suspect*. A suspect runs alone, so a crash is then its own.
 //
-// This file keeps suspects apart. crashes.ts counts the crashes of messages, and jobs/attempt/ending/crash.ts those of jobs.
+// This file keeps suspects apart. crashes.ts counts the crashes of messages, and jobs/outbox/crash.ts those of jobs.
 
 import type { MessageContext } from '../../core/invocation/handler-context.ts';
 import type { Random } from '../../core/ports/clock.ts';

@@ -13,7 +13,7 @@ export interface IndexDefinition {
   readonly projects: readonly string[];
 }
 
-/** Lists every job for which something is still to do, by when that is due. jobs/row/due.ts has its partitions. */
+/** Lists every job for which something is still to do, by when that is due. jobs/engine/due.ts has its partitions. */
 export const dueIndex = {
   index: 'due',
   key: { pk: 'dueKey', sk: 'dueAt' },

@@ -15,9 +15,9 @@ import {
   multiply,
   subtractDuration,
 } from '../../core/time.ts';
+import { emitForJob } from '../engine/telemetry.ts';
 import { interpretCommit, type Superseded, sameOwnerConditions } from '../fencing.ts';
 import { jobRowKey, type RunningJob } from '../row/job-row.ts';
-import { emitForJob } from '../telemetry.ts';
 import type { AttemptState } from './attempt.ts';
 
 /**

@@ -12,15 +12,15 @@ import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Store } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
-import type { Engine } from '../engine.ts';
-import { tryWrites } from '../engine.ts';
+import type { Engine } from '../engine/engine.ts';
+import { tryWrites } from '../engine/engine.ts';
+import { buildTransition } from '../engine/job-writes.ts';
+import { readWellFormedJob } from '../engine/malformed-rows.ts';
+import { emitEnding } from '../engine/telemetry.ts';
 import { parseHolder, slotKey } from '../lines/line.ts';
+import { readBatches } from '../row/batches.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { buildTransition } from '../row/job-writes.ts';
-import { readWellFormedJob } from '../row/malformed-rows.ts';
-import { emitEnding } from '../telemetry.ts';
 import { fail } from '../transitions.ts';
-import { readBatches } from './batches.ts';
 
 /** We follow the waits through at most this many jobs. */
 const maxPathLength = 20;

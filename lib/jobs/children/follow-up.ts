@@ -4,13 +4,13 @@ import { tryCommit } from '../../core/ports/commit.ts';
 import type { Condition, Key, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import { type Engine, tryWrites, updateJob } from '../engine.ts';
+import { type Engine, tryWrites, updateJob } from '../engine/engine.ts';
+import { buildConfirmation, buildTransition, extendChange } from '../engine/job-writes.ts';
 import { rowIsAbsent } from '../fencing.ts';
+import { batchKey, haveAllEnded, isComplete, outcomeField, parseBatch } from '../row/batches.ts';
 import { hasEnded, type JobRow, type Parent } from '../row/job-row.ts';
-import { buildConfirmation, buildTransition, extendChange } from '../row/job-writes.ts';
-import { findRecord, recordField } from '../steps/records.ts';
+import { findRecord, recordField } from '../row/records.ts';
 import { type Change, wake } from '../transitions.ts';
-import { batchKey, haveAllEnded, isComplete, outcomeField, parseBatch } from './batches.ts';
 
 /**
  * Writes the outcome of an ended child into its batch, and wakes the parent if it was the last one.

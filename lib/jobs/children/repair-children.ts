@@ -1,12 +1,18 @@
 // A parent waits until each of its children has reported. After a manual edit or a deployment, one may never do so.
 
 import type { JobId } from '../../core/ids.ts';
-import type { Engine } from '../engine.ts';
-import { tryWrites } from '../engine.ts';
+import type { Engine } from '../engine/engine.ts';
+import { tryWrites } from '../engine/engine.ts';
+import { readJobOrThrow } from '../engine/malformed-rows.ts';
+import { emitRepair, emitStuckJob } from '../engine/telemetry.ts';
+import {
+  type Batch,
+  batchPartition,
+  countBatches,
+  isComplete,
+  readBatches,
+} from '../row/batches.ts';
 import { type JobRow, jobRowKey, type Parent } from '../row/job-row.ts';
-import { readJobOrThrow } from '../row/malformed-rows.ts';
-import { emitRepair, emitStuckJob } from '../telemetry.ts';
-import { type Batch, batchPartition, countBatches, isComplete, readBatches } from './batches.ts';
 import { buildReport, confirmDeleted } from './follow-up.ts';
 
 /**

@@ -12,12 +12,12 @@ import {
   tables,
 } from '../../core/resources/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
-import { formatLine } from '../lines/settings.ts';
-import { type DuePartition, listDueKeys } from '../row/due.ts';
+import { formatLine } from '../definition/line-settings.ts';
+import { type DuePartition, listDueKeys } from '../engine/due.ts';
+import { formatListKey } from '../engine/job-writes.ts';
+import { parseJobRowOrReport } from '../engine/malformed-rows.ts';
 import { listFailedKeys } from '../row/errors.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
-import { formatListKey } from '../row/job-writes.ts';
-import { parseJobRowOrReport } from '../row/malformed-rows.ts';
 
 /** Selects the jobs of `jobs.list`. */
 export interface JobFilter {

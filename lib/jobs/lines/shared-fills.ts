@@ -1,4 +1,4 @@
-import type { Engine } from '../engine.ts';
+import type { Engine } from '../engine/engine.ts';
 import { fillSlots } from './advance-line.ts';
 import type { Line } from './line.ts';
 

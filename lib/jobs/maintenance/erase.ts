@@ -4,16 +4,16 @@ import type { Bucket } from '../../core/ports/bucket.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { type ChangeResult, changeJob } from '../client/operator-actions.ts';
-import { type Engine, tryWrites } from '../engine.ts';
+import { createEngine } from '../engine/early-send.ts';
+import { type Engine, tryWrites } from '../engine/engine.ts';
+import { historyKey } from '../engine/history.ts';
+import { buildUpdate } from '../engine/job-writes.ts';
+import { readJobOrThrow } from '../engine/malformed-rows.ts';
+import { inputPrefix } from '../engine/stored-input.ts';
 import { unchangedConditions } from '../fencing.ts';
-import { createEngine } from '../outbox/early-send.ts';
 import { publishEvents } from '../outbox/publish-events.ts';
-import { historyKey } from '../row/history.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { buildUpdate } from '../row/job-writes.ts';
-import { readJobOrThrow } from '../row/malformed-rows.ts';
 import { getIncarnationPrefix } from '../row/row-format.ts';
-import { inputPrefix } from '../row/stored-input.ts';
 
 export type EraseResult =
   | { readonly kind: 'missing' }

@@ -12,13 +12,17 @@ import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, days, elapsed, type Instant, seconds } from '../../core/time.ts';
 import { isOrphan, listNeededKeys, parseCandidateKey } from '../candidates.ts';
 import { jobDurations } from '../constants.ts';
-import { readDeployedJobs } from '../define/deployed-jobs.ts';
-import { listDueKeys } from '../row/due.ts';
+import { readDeployedJobs } from '../definition/deployed-jobs.ts';
+import { listDueKeys } from '../engine/due.ts';
+import { buildMark, buildPostponement } from '../engine/job-writes.ts';
+import {
+  parseJobRowOrReport,
+  readJobOrThrow,
+  reportMalformedRow,
+} from '../engine/malformed-rows.ts';
+import { findUploadedInput, inputPrefix, isInputOf } from '../engine/stored-input.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
-import { buildMark, buildPostponement } from '../row/job-writes.ts';
-import { parseJobRowOrReport, readJobOrThrow, reportMalformedRow } from '../row/malformed-rows.ts';
 import { getIncarnationPrefix } from '../row/row-format.ts';
-import { findUploadedInput, inputPrefix, isInputOf } from '../row/stored-input.ts';
 import type { ChangedFields } from '../transitions.ts';
 import { expireJob } from './retention.ts';
 

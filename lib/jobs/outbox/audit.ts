@@ -8,12 +8,12 @@ import { type Instant, subtractDuration } from '../../core/time.ts';
 import { breakDeadlock } from '../children/deadlock.ts';
 import { repairChildren } from '../children/repair-children.ts';
 import { jobDurations } from '../constants.ts';
+import { listDueKeys } from '../engine/due.ts';
+import { readWellFormedJob } from '../engine/malformed-rows.ts';
+import { reportFailedTimerWork } from '../engine/telemetry.ts';
 import { repairLine } from '../lines/repair-line.ts';
-import { listDueKeys } from '../row/due.ts';
 import type { EntryKey } from '../row/entry-keys.ts';
 import { parseJobId } from '../row/job-row.ts';
-import { readWellFormedJob } from '../row/malformed-rows.ts';
-import { reportFailedTimerWork } from '../telemetry.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
 
 /** Leaves most sockets to the jobs that are due. */

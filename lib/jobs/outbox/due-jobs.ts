@@ -1,4 +1,4 @@
-// The timer's work of every minute. jobs/row/due.ts says which jobs are in each partition of the index that it reads.
+// The timer's work of every minute. jobs/engine/due.ts says which jobs are in each partition of the index that it reads.
 
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import type { Sender } from '../../core/ports/sender.ts';
@@ -16,16 +16,16 @@ import {
   zero,
 } from '../../core/time.ts';
 import { jobDurations } from '../constants.ts';
-import { sendWakeUp, tryWrites } from '../engine.ts';
+import { type DuePartition, findNextTry, listDueKeys } from '../engine/due.ts';
+import { sendWakeUp, tryWrites } from '../engine/engine.ts';
+import { buildPostponement } from '../engine/job-writes.ts';
+import { parseJobRowOrReport } from '../engine/malformed-rows.ts';
+import type { WakeUp } from '../engine/messages.ts';
+import type { Send } from '../engine/send-batches.ts';
+import { emitStuckJob, reportFailedFollowUp, reportFailedTimerWork } from '../engine/telemetry.ts';
 import { repairLine } from '../lines/repair-line.ts';
-import { type DuePartition, findNextTry, listDueKeys } from '../row/due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
-import { buildPostponement } from '../row/job-writes.ts';
-import { parseJobRowOrReport } from '../row/malformed-rows.ts';
-import { emitStuckJob, reportFailedFollowUp, reportFailedTimerWork } from '../telemetry.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
-import type { WakeUp } from './messages.ts';
-import type { Send } from './send-batches.ts';
 
 /** The 8 shards of a busy partition stay within the 50 sockets of an AWS SDK client. */
 const concurrencyPerShard = 6;

@@ -21,15 +21,16 @@ import { tryCommit } from '../../core/ports/commit.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { addDuration, elapsed, max, multiply, seconds } from '../../core/time.ts';
-import { endCrashedAttempt } from '../attempt/ending/crash.ts';
 import { cancelChildren } from '../children/cancel-children.ts';
 import { decideWakeAfterChildren, reportToParent } from '../children/follow-up.ts';
 import { jobDurations } from '../constants.ts';
-import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from '../engine.ts';
+import { isDueForCheck, wakesSoon } from '../engine/due.ts';
+import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from '../engine/engine.ts';
+import { buildMark, buildTransition, extendChange } from '../engine/job-writes.ts';
+import { emitStuckJob, reportFailedFollowUp } from '../engine/telemetry.ts';
 import { noteStart, releaseSlots } from '../lines/advance-line.ts';
 import { findCurrentLimit, getLine } from '../lines/line.ts';
 import type { SharedFills } from '../lines/shared-fills.ts';
-import { isDueForCheck, wakesSoon } from '../row/due.ts';
 import {
   findGivenUpTurn,
   getLeaseCutoff,
@@ -38,9 +39,8 @@ import {
   type RunningJob,
   type WaitingJob,
 } from '../row/job-row.ts';
-import { buildMark, buildTransition, extendChange } from '../row/job-writes.ts';
-import { emitStuckJob, reportFailedFollowUp } from '../telemetry.ts';
 import { type Change, wake } from '../transitions.ts';
+import { endCrashedAttempt } from './crash.ts';
 import { type Publication, publishEvents, reportUnpublished } from './publish-events.ts';
 
 /** One invocation of the relay or the timer. */

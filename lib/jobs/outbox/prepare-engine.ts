@@ -4,8 +4,8 @@ import { LambdaInvocationScope } from '../../core/invocation/handler-context.ts'
 import type { Backend } from '../../core/ports/backend.ts';
 import { targets } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
-import { readDeployedJobs } from '../define/deployed-jobs.ts';
-import type { Engine } from '../engine.ts';
+import { readDeployedJobs } from '../definition/deployed-jobs.ts';
+import type { Engine } from '../engine/engine.ts';
 import { Publisher } from './publisher.ts';
 
 /**

@@ -3,9 +3,9 @@ import { fatal, transient } from '../../core/failures/failure.ts';
 import type { SendResult } from '../../core/ports/sender.ts';
 import { targets } from '../../core/resources/resources.ts';
 import { elapsed, minutes } from '../../core/time.ts';
-import type { Engine } from '../engine.ts';
+import type { Engine } from '../engine/engine.ts';
+import { createEventMessage } from '../engine/messages.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { createEventMessage } from './messages.ts';
 
 /** How far the events of a job have been published. */
 export interface Publication {

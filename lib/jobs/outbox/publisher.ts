@@ -3,7 +3,7 @@ import type { Backend } from '../../core/ports/backend.ts';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, seconds } from '../../core/time.ts';
-import { batchSends, failAll, type Send } from './send-batches.ts';
+import { batchSends, failAll, type Send } from '../engine/send-batches.ts';
 
 /** A target that has not responded twice is skipped for this long, so that it doesn't use up the time of the others. */
 const pause = seconds(5);

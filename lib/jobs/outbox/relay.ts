@@ -1,7 +1,7 @@
 /*
  * The outbox: a job's event is published even if its worker crashes right after it has saved the result.
  *
- * 1. The write that ends a job also appends the event to `events` in the job's own row (../row/job-writes.ts).
+ * 1. The write that ends a job also appends the event to `events` in the job's own row (../engine/job-writes.ts).
  * 2. The table's stream brings that change to the *relay*, which is this file.
  * 3. The relay publishes the event (publish-events.ts), and then notes that in the row (follow-up.ts). After a crash
  *    in between, the event is published again with the same id.
@@ -16,14 +16,14 @@ import type { Backend } from '../../core/ports/backend.ts';
 import { tables, targets } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, elapsed, type Instant, seconds } from '../../core/time.ts';
-import type { Engine } from '../engine.ts';
+import type { Engine } from '../engine/engine.ts';
+import { parseJobRowOrReport } from '../engine/malformed-rows.ts';
+import type { Send } from '../engine/send-batches.ts';
+import { reportFailedFollowUp } from '../engine/telemetry.ts';
 import { SharedFills } from '../lines/shared-fills.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
-import { parseJobRowOrReport } from '../row/malformed-rows.ts';
-import { reportFailedFollowUp } from '../telemetry.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
 import { prepareEngine } from './prepare-engine.ts';
-import type { Send } from './send-batches.ts';
 
 /** The later records of the shard are waiting, so long work such as cancelling many children goes on in a wake-up. */
 const timeForLongWork = seconds(5);

@@ -7,11 +7,11 @@ import { tables, targets } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { type Instant, milliseconds, parseIsoTime } from '../../core/time.ts';
+import { parseJobRowOrReport, readWellFormedJob } from '../engine/malformed-rows.ts';
+import { createMessage } from '../engine/messages.ts';
+import type { Send } from '../engine/send-batches.ts';
 import { isJobRow, type JobRow, jobRowKey } from '../row/job-row.ts';
-import { parseJobRowOrReport, readWellFormedJob } from '../row/malformed-rows.ts';
-import { createMessage } from './messages.ts';
 import { Publisher } from './publisher.ts';
-import type { Send } from './send-batches.ts';
 
 /** Selects the events to replay. An event must match all fields. At least `job`, `group` or `since` is required. */
 export interface ReplayFilter {

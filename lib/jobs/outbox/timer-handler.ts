@@ -7,16 +7,16 @@ import { sleepUntil } from '../../core/ports/clock.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { add, elapsed, type Instant, seconds } from '../../core/time.ts';
+import { hasLeftovers, isDueForCheck } from '../engine/due.ts';
+import { readWellFormedJob } from '../engine/malformed-rows.ts';
+import { parseWakeUp, type WakeUp } from '../engine/messages.ts';
+import { reportFailedFollowUp } from '../engine/telemetry.ts';
 import { SharedFills } from '../lines/shared-fills.ts';
-import { hasLeftovers, isDueForCheck } from '../row/due.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { readWellFormedJob } from '../row/malformed-rows.ts';
 import { forgetRemovedSchedules } from '../schedules/schedule-rows.ts';
-import { reportFailedFollowUp } from '../telemetry.ts';
 import { auditWaitingJobs, isTimeForAudit, reportBlockedGroups } from './audit.ts';
 import { followUpDueJobs } from './due-jobs.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
-import { parseWakeUp, type WakeUp } from './messages.ts';
 import { prepareEngine } from './prepare-engine.ts';
 
 /** The timer starts no new work this close to its deadline. Its next run goes on. */

@@ -1,9 +1,9 @@
 import type { Key, Row } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import type { Engine } from '../engine.ts';
-import { tryWrites } from '../engine.ts';
-import { reportFailedTimerWork } from '../telemetry.ts';
+import type { Engine } from '../engine/engine.ts';
+import { tryWrites } from '../engine/engine.ts';
+import { reportFailedTimerWork } from '../engine/telemetry.ts';
 import type { Timing } from './schedule.ts';
 
 /** How far a schedule has come. */

@@ -22,14 +22,14 @@ import {
   subtractDuration,
   toDate,
 } from '../../core/time.ts';
-import { commitWithSubmissions } from '../client/commit-submissions.ts';
-import { type CheckedRequest, checkRequest } from '../client/job-request.ts';
-import { createDraft } from '../client/submit.ts';
-import { type Engine, sendIfQueued, tryWrites } from '../engine.ts';
+import { type Engine, sendIfQueued, tryWrites } from '../engine/engine.ts';
+import { readJobOrThrow } from '../engine/malformed-rows.ts';
+import { emitSubmission, reportFailedTimerWork } from '../engine/telemetry.ts';
 import { buildSubmissions } from '../lines/advance-line.ts';
 import { createJobId, hasEnded, type JobRow } from '../row/job-row.ts';
-import { readJobOrThrow } from '../row/malformed-rows.ts';
-import { emitSubmission, reportFailedTimerWork } from '../telemetry.ts';
+import { commitWithSubmissions } from '../submit/commit-submissions.ts';
+import { type CheckedRequest, checkRequest } from '../submit/job-request.ts';
+import { createDraft } from '../submit/submit.ts';
 import { findNextTick, type Schedule, type Timing } from './schedule.ts';
 import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from './schedule-rows.ts';
 

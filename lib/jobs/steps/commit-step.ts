@@ -9,13 +9,13 @@ import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
 import { commitWithRetry, outageError } from '../../core/ports/commit.ts';
 import type { CommitResult, Write } from '../../core/ports/store.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
-import { commitWithSubmissions } from '../client/commit-submissions.ts';
+import { buildUpdate } from '../engine/job-writes.ts';
 import { interpretRow, sameOwnerConditions, versionIs } from '../fencing.ts';
 import type { RunningJob } from '../row/job-row.ts';
-import { buildUpdate } from '../row/job-writes.ts';
-import { describeRefusal, type PreparedWrite } from '../tables/prepare-writes.ts';
+import { describeSave, findRecord, recordField, type StepRecord } from '../row/records.ts';
+import { commitWithSubmissions } from '../submit/commit-submissions.ts';
+import { describeRefusal, type PreparedWrite } from '../submit/prepare-writes.ts';
 import type { ChangedFields } from '../transitions.ts';
-import { describeSave, findRecord, recordField, type StepRecord } from './records.ts';
 
 /** The step of a `job.commit`, with its writes. */
 export interface Commit {

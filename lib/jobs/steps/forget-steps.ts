@@ -9,9 +9,9 @@
  */
 import { fatal } from '../../core/failures/failure.ts';
 import type { FailureText } from '../../core/failures/failure-text.ts';
-import { toStepKey } from '../children/batches.ts';
+import { toStepKey } from '../row/batches.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { findRecord, listRecords, recordField } from './records.ts';
+import { findRecord, listRecords, recordField } from '../row/records.ts';
 
 /** A step or wait in a job's row. */
 export interface SavedCall {

@@ -1,6 +1,6 @@
 import type { JobRow } from '../row/job-row.ts';
+import { listRecords } from '../row/records.ts';
 import type { Settle } from './call.ts';
-import { listRecords } from './records.ts';
 
 /** Runs work in the background, and deals with its end and its error. */
 type StartTask = (work: () => Promise<void>) => void;

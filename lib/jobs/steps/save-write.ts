@@ -1,8 +1,8 @@
 import type { Write } from '../../core/ports/store.ts';
+import { buildUpdate } from '../engine/job-writes.ts';
 import { sameOwnerConditions } from '../fencing.ts';
 import type { RunningJob } from '../row/job-row.ts';
-import { buildUpdate } from '../row/job-writes.ts';
-import { describeSave, type RecordFields } from './records.ts';
+import { describeSave, type RecordFields } from '../row/records.ts';
 
 /**
  * Builds the write that saves steps or the outcome of a wait. Sending it twice changes nothing.

@@ -1,7 +1,7 @@
 import { type Failure, fatal, transient } from '../../core/failures/failure.ts';
 import { checkKeyText } from '../../core/ids.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { listRecords, type WaitRecord } from './records.ts';
+import { listRecords, type WaitRecord } from '../row/records.ts';
 import type { OpenWait } from './waits/waits.ts';
 
 /** Compares the steps and waits that one run calls with each other, and with those that earlier runs saved. */

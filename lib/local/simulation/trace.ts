@@ -6,7 +6,7 @@ import { listKeyValues } from '../../core/ports/table.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/row/job-row.ts';
-import { isUserRecordField } from '../../jobs/steps/records.ts';
+import { isUserRecordField } from '../../jobs/row/records.ts';
 import { findCommitPoints } from '../faults/fault-points.ts';
 import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect, EffectOf } from '../recorder.ts';

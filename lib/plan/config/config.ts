@@ -1,5 +1,5 @@
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
-import type { DefinedJob } from '../../jobs/define/declare-job.ts';
+import type { DefinedJob } from '../../jobs/declare-job.ts';
 import type { PostgresDefinition } from '../../postgres/create-postgres.ts';
 import type { Consumer, Queue } from '../../queues/definition.ts';
 

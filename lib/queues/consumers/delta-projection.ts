@@ -16,14 +16,14 @@ import { tables } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import type { Gap } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
+import { findJobRowDefect } from '../../jobs/engine/malformed-rows.ts';
 import { jobRowKey, parseJobRow } from '../../jobs/row/job-row.ts';
-import { findJobRowDefect } from '../../jobs/row/malformed-rows.ts';
-import type { KeyOf, Table } from '../../jobs/tables/define-table.ts';
 import {
   describeRefusal,
   type PreparedWrite,
   prepareWrites,
-} from '../../jobs/tables/prepare-writes.ts';
+} from '../../jobs/submit/prepare-writes.ts';
+import type { KeyOf, Table } from '../../jobs/tables/define-table.ts';
 import type { Usable } from '../../jobs/tables/uses.ts';
 import type { Write as UserWrite } from '../../jobs/tables/writes.ts';
 import { type EventFrom, type EventSelection, parseEventJobName } from './event-source.ts';

@@ -14,7 +14,7 @@ import {
   type TableReference,
 } from '../../core/ports/table.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
-import type { JobEvent } from '../../jobs/define/job-event.ts';
+import type { JobEvent } from '../../jobs/definition/job-event.ts';
 import { checkConsumerName, requireTable } from '../options.ts';
 import type { DeltaDefinition } from './delta-projection.ts';
 import {

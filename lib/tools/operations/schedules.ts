@@ -3,8 +3,8 @@ import { tables } from '../../core/resources/resources.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { days, elapsed, type Instant } from '../../core/time.ts';
 import { jobDurations } from '../../jobs/constants.ts';
+import { readWellFormedJob } from '../../jobs/engine/malformed-rows.ts';
 import { createJobId, hasEnded, type JobRow } from '../../jobs/row/job-row.ts';
-import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
 import { findNextTick, type Timing } from '../../jobs/schedules/schedule.ts';
 import {
   type LostTicks,

@@ -1,8 +1,8 @@
 import type { Backend } from '../../core/ports/backend.ts';
 import type { QueueAdmin } from '../../core/ports/queue-admin.ts';
 import type { Instant } from '../../core/time.ts';
-import type { CheckedRequest } from '../../jobs/client/job-request.ts';
 import type { Notification } from '../../jobs/steps/waits/notifications.ts';
+import type { CheckedRequest } from '../../jobs/submit/job-request.ts';
 import type { Catalog } from '../../plan/catalog.ts';
 
 /** What the console and the command line read and change: `lanekeeper dev` or a deployment. */

@@ -6,15 +6,16 @@ import type { Write } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { addDuration, hours, minutes, seconds } from '../../../lib/core/time.ts';
 import { type Backend, createJobs, defineJob, isFailure, permanent } from '../../../lib/index.ts';
-import { claimJob } from '../../../lib/jobs/attempt/claim.ts';
-import { applyCancelRequest, type Ending } from '../../../lib/jobs/attempt/ending/end-attempt.ts';
-import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
+import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { buildMark } from '../../../lib/jobs/engine/job-writes.ts';
 import { interpretCommit } from '../../../lib/jobs/fencing.ts';
+import { claimJob } from '../../../lib/jobs/handler/claim.ts';
+import { applyCancelRequest, type Ending } from '../../../lib/jobs/handler/end-attempt.ts';
+import { buildEnding } from '../../../lib/jobs/handler/ending-write.ts';
 import { SharedFills } from '../../../lib/jobs/lines/shared-fills.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
 import { followUp } from '../../../lib/jobs/outbox/follow-up.ts';
 import {
   createJobId,
@@ -22,7 +23,6 @@ import {
   type RunningJob,
   readJobRow,
 } from '../../../lib/jobs/row/job-row.ts';
-import { buildMark } from '../../../lib/jobs/row/job-writes.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { skipUnconfirmedRuns } from '../../support/contract/store-calls.ts';
 import { createTestResources, type TestResources } from '../support/resources.ts';

@@ -1,10 +1,10 @@
 import type { JobId } from '../../../lib/core/ids.ts';
 import type { SendResult } from '../../../lib/core/ports/sender.ts';
 import type { Backend, JobView } from '../../../lib/index.ts';
+import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { createCommand } from '../../../lib/jobs/engine/messages.ts';
 import { SharedFills } from '../../../lib/jobs/lines/shared-fills.ts';
-import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
 import { followUp } from '../../../lib/jobs/outbox/follow-up.ts';
-import { createCommand } from '../../../lib/jobs/outbox/messages.ts';
 import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { createRecord } from '../../support/backend.ts';
 

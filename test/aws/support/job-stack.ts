@@ -1,7 +1,7 @@
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { onAws } from '../../../lib/aws/index.ts';
 import type { Duration, Job } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
+import { describeJobs } from '../../../lib/jobs/definition/deployed-jobs.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { stopClock } from './clocks.ts';

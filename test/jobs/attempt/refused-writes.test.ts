@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Store, Write } from '../../../lib/core/ports/store.ts';
 import { createJobs, minutes, type TelemetryEvent } from '../../../lib/index.ts';
-import { buildRefusalWrite } from '../../../lib/jobs/row/history.ts';
+import { buildRefusalWrite } from '../../../lib/jobs/engine/history.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {

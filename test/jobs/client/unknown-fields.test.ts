@@ -13,7 +13,7 @@ import {
   runJob,
   startQueue,
   text,
-} from '../user-values.ts';
+} from '../scenarios/user-values.ts';
 
 const file = new StoredFile(createTestBackend(), {
   key: 'a',

@@ -13,7 +13,7 @@ import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/start-local.ts';
 import { defineOrdered } from '../../support/ordered-job.ts';
 import { byCustomer, describeJob, range, request, submitEach, task } from '../../support/tasks.ts';
-import { startMetered } from '../engine/helpers.ts';
+import { startMetered } from '../scenarios/helpers.ts';
 
 describe('the jobs of a group', () => {
   it.each([seconds(10), seconds(11), days(3)])(

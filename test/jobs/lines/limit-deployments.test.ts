@@ -27,7 +27,7 @@ import {
   type Task,
   task,
 } from '../../support/tasks.ts';
-import { createDeployable } from '../engine/deployments.ts';
+import { createDeployable } from '../scenarios/deployments.ts';
 
 const perHour = (count: number) => defineLimited({ rate: { count, per: hours(1) } });
 

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { createJobs, defineJob, minutes, permanent } from '../../../lib/index.ts';
+import { historyKey } from '../../../lib/jobs/engine/history.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { historyKey } from '../../../lib/jobs/row/history.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { advanceUntilSettled, createUnreliableStore, runRelay } from '../../support/count-job.ts';

@@ -10,13 +10,13 @@ import {
   permanent,
   seconds,
 } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
+import { describeJobs } from '../../../lib/jobs/definition/deployed-jobs.ts';
+import { dueIn } from '../../../lib/jobs/engine/due.ts';
+import { buildRefusalWrite } from '../../../lib/jobs/engine/history.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
 import { buildExpiryWrite } from '../../../lib/jobs/maintenance/retention.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { dueIn } from '../../../lib/jobs/row/due.ts';
-import { buildRefusalWrite } from '../../../lib/jobs/row/history.ts';
 import {
   createJobId,
   type JobRow,

@@ -12,7 +12,7 @@ import {
   type ScheduleSettings,
   seconds,
 } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
+import { describeJobs } from '../../../lib/jobs/definition/deployed-jobs.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import { findNextTick } from '../../../lib/jobs/schedules/schedule.ts';
 import { scheduleHandler } from '../../../lib/jobs/schedules/schedule-handler.ts';

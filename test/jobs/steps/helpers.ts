@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
 import { type Attempt, createJobs, type Duration, defineJob } from '../../../lib/index.ts';
-import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
-import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
+import { getDefinition } from '../../../lib/jobs/definition/job-definition.ts';
+import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { parseJobRowOrThrow } from '../../../lib/jobs/engine/malformed-rows.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
-import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
 import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/waits/notifications.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';

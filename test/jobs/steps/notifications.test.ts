@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hours } from '../../../lib/index.ts';
+import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
 import { notifyJob } from '../../../lib/jobs/steps/waits/notifications.ts';
 import { advanceUntilSettled, runRelay } from '../../support/count-job.ts';
 import { interceptWrite, submitSteps } from './helpers.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { days, hours, permanent } from '../../../lib/index.ts';
+import { findJobRowDefect } from '../../../lib/jobs/engine/malformed-rows.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { findJobRowDefect } from '../../../lib/jobs/row/malformed-rows.ts';
-import { listRecords } from '../../../lib/jobs/steps/records.ts';
+import { listRecords } from '../../../lib/jobs/row/records.ts';
 import { createContext, type TestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
 import { queuedJob, toRow } from '../../support/job-rows.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { onAws, transactItems } from '../../../lib/aws/index.ts';
 import { defineJob } from '../../../lib/index.ts';
-import { prepareWrites } from '../../../lib/jobs/tables/prepare-writes.ts';
+import { prepareWrites } from '../../../lib/jobs/submit/prepare-writes.ts';
 import { createMemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { accounts, ada, withdrawal } from './helpers.ts';

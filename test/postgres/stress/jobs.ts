@@ -7,7 +7,7 @@ import * as v from 'valibot';
 import type { Row, Store } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
-import { listRecords } from '../../../lib/jobs/steps/records.ts';
+import { listRecords } from '../../../lib/jobs/row/records.ts';
 import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 
 /** No worker runs it, so it takes notifications until it is cancelled. */

@@ -175,7 +175,18 @@ describe('the bundle', () => {
   });
 
   it.each([
-    ['defineQueue', ['queues/consumers', 'jobs', 'jobs/lines', 'jobs/attempt', 'jobs/outbox']],
+    [
+      'defineQueue',
+      [
+        'queues/consumers',
+        'jobs',
+        'jobs/engine',
+        'jobs/lines',
+        'jobs/attempt',
+        'jobs/outbox',
+        'jobs/handler',
+      ],
+    ],
     ['defineJob', ['queues/consumers']],
   ])('of %s and createHandler contains nothing of %j', async (name, foreignFolders) => {
     const { folders } = await createBundle(

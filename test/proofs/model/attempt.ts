@@ -2,20 +2,20 @@ import { fatal } from '../../../lib/core/failures/failure.ts';
 import type { CommitResult, Row, Write } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { hours, type Instant, minutes, permanent } from '../../../lib/index.ts';
-import { buildClaimWrite, type ClaimResult, decideClaim } from '../../../lib/jobs/attempt/claim.ts';
-import type { ClaimRequest } from '../../../lib/jobs/attempt/claim-request.ts';
-import {
-  applyCancelRequest,
-  applyNewNotification,
-  type Ending,
-} from '../../../lib/jobs/attempt/ending/end-attempt.ts';
-import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite, interpretRenewal } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
 import { candidateKey, endingLeavesOrphans, listNeededKeys } from '../../../lib/jobs/candidates.ts';
 import { interpretCommit, type WriteResult } from '../../../lib/jobs/fencing.ts';
+import { buildClaimWrite, type ClaimResult, decideClaim } from '../../../lib/jobs/handler/claim.ts';
+import type { ClaimRequest } from '../../../lib/jobs/handler/claim-request.ts';
+import {
+  applyCancelRequest,
+  applyNewNotification,
+  type Ending,
+} from '../../../lib/jobs/handler/end-attempt.ts';
+import { buildEnding } from '../../../lib/jobs/handler/ending-write.ts';
 import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
-import { findRecord } from '../../../lib/jobs/steps/records.ts';
+import { findRecord } from '../../../lib/jobs/row/records.ts';
 import { buildSaveWrite } from '../../../lib/jobs/steps/save-write.ts';
 import {
   createWaitingEnding,

@@ -2,10 +2,6 @@ import { assertNever } from '../../../lib/core/assert-never.ts';
 import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { type Duration, type Instant, minutes } from '../../../lib/index.ts';
-import { buildClaimWrite, decideClaim } from '../../../lib/jobs/attempt/claim.ts';
-import type { ClaimRequest } from '../../../lib/jobs/attempt/claim-request.ts';
-import { applyCancelRequest, type Ending } from '../../../lib/jobs/attempt/ending/end-attempt.ts';
-import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
 import { candidateKey, isOrphan } from '../../../lib/jobs/candidates.ts';
@@ -14,14 +10,18 @@ import {
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
 import { jobLimits } from '../../../lib/jobs/constants.ts';
+import { parseJobRowOrThrow } from '../../../lib/jobs/engine/malformed-rows.ts';
 import { interpretCommit } from '../../../lib/jobs/fencing.ts';
+import { buildClaimWrite, decideClaim } from '../../../lib/jobs/handler/claim.ts';
+import type { ClaimRequest } from '../../../lib/jobs/handler/claim-request.ts';
+import { applyCancelRequest, type Ending } from '../../../lib/jobs/handler/end-attempt.ts';
+import { buildEnding } from '../../../lib/jobs/handler/ending-write.ts';
 import {
   hasEnded,
   type JobRow,
   jobRowKey,
   type RunningJob,
 } from '../../../lib/jobs/row/job-row.ts';
-import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { queuedJob, testTime } from '../../support/job-rows.ts';
 import {

@@ -2,17 +2,17 @@ import type { Random } from '../../../lib/core/ports/clock.ts';
 import type { Write } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { days, type Instant, isFailure } from '../../../lib/index.ts';
-import { buildCrash } from '../../../lib/jobs/attempt/ending/crash.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
 import { jobDurations } from '../../../lib/jobs/constants.ts';
-import type { Decision } from '../../../lib/jobs/engine.ts';
+import { hasLeftovers } from '../../../lib/jobs/engine/due.ts';
+import type { Decision } from '../../../lib/jobs/engine/engine.ts';
+import { buildMark, buildTransition } from '../../../lib/jobs/engine/job-writes.ts';
 import { countSweep } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { hasLeftovers } from '../../../lib/jobs/row/due.ts';
+import { buildCrash } from '../../../lib/jobs/outbox/crash.ts';
 import { getLeaseCutoff, hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';
-import { buildMark, buildTransition } from '../../../lib/jobs/row/job-writes.ts';
 import {
   decideNotification,
   type Notification,

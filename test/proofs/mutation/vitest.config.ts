@@ -7,7 +7,9 @@ const folder = process.env['MUTATED_FOLDER'];
 export default defineConfig({
   ...config,
   test: {
-    include: [folder, 'jobs/engine', 'guarantees'].map((name) => `test/${name}/**/*.test.ts`),
+    include: [folder, 'jobs/scenarios', 'jobs/children', 'guarantees'].map(
+      (name) => `test/${name}/**/*.test.ts`,
+    ),
     // These slow files take a few seconds each, and some rules have no other test.
     exclude: ['**/!(rates|receives|unfinished-follow-ups|freeze-at-every-step).slow.test.ts'],
     isolate: false,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Store, Write } from '../../../lib/core/ports/store.ts';
 import { days } from '../../../lib/index.ts';
-import { batchKey, outcomeField } from '../../../lib/jobs/children/batches.ts';
+import { batchKey, outcomeField } from '../../../lib/jobs/row/batches.ts';
 import { parent, plain, race } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';
 import type { Stage } from './stage.ts';

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import type { Write } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { days, hours } from '../../../lib/index.ts';
-import { updateJob } from '../../../lib/jobs/engine.ts';
-import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
+import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { updateJob } from '../../../lib/jobs/engine/engine.ts';
+import { buildTransition } from '../../../lib/jobs/engine/job-writes.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
-import { buildTransition } from '../../../lib/jobs/row/job-writes.ts';
 import { grouped, groupedAndLimited, limited, race, rated } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';
 

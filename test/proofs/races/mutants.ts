@@ -11,7 +11,7 @@ const line = 'jobs/lines/line.ts';
 const followUp = 'jobs/outbox/follow-up.ts';
 const childFollowUp = 'jobs/children/follow-up.ts';
 const cancelChildren = 'jobs/children/cancel-children.ts';
-const jobWrites = 'jobs/row/job-writes.ts';
+const jobWrites = 'jobs/engine/job-writes.ts';
 const transitions = 'jobs/transitions.ts';
 const publishEvents = 'jobs/outbox/publish-events.ts';
 
@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a repeated submission confirms the entry of the first',
     test: 'holds if a job is submitted again before its entry is visible',
-    edits: [['jobs/client/commit-submissions.ts', "job?.reason !== 'group'", 'true']],
+    edits: [['jobs/submit/commit-submissions.ts', "job?.reason !== 'group'", 'true']],
   },
   {
     rule: 'a submission takes a free slot only if no job waits',
@@ -182,7 +182,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a worker whose event is not accepted leaves the turn to the relay',
     test: 'keep their order if a worker can’t send its own',
-    edits: [['jobs/attempt/ending/hand-over.ts', 'publication?.failure || ', '']],
+    edits: [['jobs/handler/hand-over.ts', 'publication?.failure || ', '']],
   },
   {
     rule: 'the relay keeps the turn while an event is not accepted',
@@ -261,7 +261,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'children have ended only if every counted batch was seen',
     test: 'waits for a batch of children that is not visible yet',
-    edits: [['jobs/children/batches.ts', 'complete === countBatches(parent, step)', 'true']],
+    edits: [['jobs/row/batches.ts', 'complete === countBatches(parent, step)', 'true']],
   },
   {
     rule: 'children are cancelled only if every counted batch was seen',

@@ -11,12 +11,12 @@ import {
   type Job,
   minutes,
 } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
+import { describeJobs } from '../../../lib/jobs/definition/deployed-jobs.ts';
+import { parseJobRowOrThrow } from '../../../lib/jobs/engine/malformed-rows.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../../../lib/jobs/outbox/relay.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import { isJobRow, type JobRow } from '../../../lib/jobs/row/job-row.ts';
-import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,

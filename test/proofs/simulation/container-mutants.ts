@@ -51,7 +51,7 @@ export const containerMutants: Mutants = {
   // Deployments use up a job's `maxAttempts`.
   'shutdown-counts-as-failure': [
     {
-      file: 'lib/jobs/attempt/ending/decide-ending.ts',
+      file: 'lib/jobs/attempt/decide-ending.ts',
       find: 'findHandBackReason(attempt.context) ?? ',
       replace: '',
     },

@@ -28,7 +28,7 @@ const repairTest: TestReference = [
   'test/jobs/lines/groups.test.ts',
   'go on, with a report, after an entry was deleted by hand',
 ];
-const edgeCaseFile = 'test/jobs/engine/edge-cases.test.ts';
+const edgeCaseFile = 'test/jobs/scenarios/edge-cases.test.ts';
 
 /** The cases that the simulation does not reach, each with a test that does. */
 export const coveredByTests: Readonly<Record<string, TestReference>> = {
@@ -51,26 +51,26 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
 
   // It has only one deployment.
   'guard code-version': rollbackTest,
-  'result jobs/attempt/run-job retry': [
+  'result jobs/handler/run-job retry': [
     'test/jobs/lines/limit-deployments.test.ts',
     'runs 2 of 100 queued jobs at once in a %s, and counts no failure',
   ],
-  'result jobs/attempt/claim newer-code': rollbackTest,
-  'result jobs/attempt/job-handler retry': rollbackTest,
-  'result jobs/attempt/claim newer-schema': [
-    'test/jobs/attempt/job-handler.test.ts',
+  'result jobs/handler/claim newer-code': rollbackTest,
+  'result jobs/handler/job-handler retry': rollbackTest,
+  'result jobs/handler/claim newer-schema': [
+    'test/jobs/handler/job-handler.test.ts',
     'defers a command if a newer deployment wrote the job’s row, at generation %i',
   ],
   'result jobs/fencing newer-schema': [
-    'test/jobs/transition.test.ts',
+    'test/jobs/transitions.test.ts',
     'is neither committed nor superseded if a newer deployment changed the row',
   ],
-  'result jobs/attempt/job-handler job-message-invalid': [
-    'test/jobs/attempt/job-handler.test.ts',
+  'result jobs/handler/job-handler job-message-invalid': [
+    'test/jobs/handler/job-handler.test.ts',
     'dead-letters a command that has %s, and claims nothing',
   ],
-  'result jobs/telemetry job-message-deferred': [
-    'test/jobs/attempt/job-handler.test.ts',
+  'result jobs/engine/telemetry job-message-deferred': [
+    'test/jobs/handler/job-handler.test.ts',
     'defers the command of an unknown job without counting a failure',
   ],
 
@@ -144,7 +144,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/attempt/progress.test.ts',
     'are skipped with one warning if they are %s',
   ],
-  'result jobs/attempt/claim malformed': [
+  'result jobs/handler/claim malformed': [
     'test/jobs/attempt/uncounted-attempts.test.ts',
     'is dead-lettered if its row has %j, and its group goes on',
   ],
@@ -159,7 +159,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'is retried and reported',
   ],
 
-  'result jobs/row/malformed-rows row-malformed': [
+  'result jobs/engine/malformed-rows row-malformed': [
     'test/jobs/outbox/malformed-rows.test.ts',
     'is reported by the relay, which publishes the others',
   ],
@@ -171,7 +171,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
   'guard batch-exists': [edgeCaseFile, 'is not created again by a child that reports to its batch'],
   'guard entry-exists': repairTest,
-  'result jobs/telemetry wait-repaired': repairTest,
+  'result jobs/engine/telemetry wait-repaired': repairTest,
   'result jobs/maintenance/reindex committed': [
     'test/jobs/maintenance/reindex.test.ts',
     'only counts in a dry run',
@@ -202,8 +202,8 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/maintenance/sweeper-failures.test.ts',
     'reports a job and sweeps the others if %s fails',
   ],
-  'result jobs/attempt/ending/end-attempt unconfirmed': [
-    'test/jobs/attempt/job-edge-cases.test.ts',
+  'result jobs/handler/end-attempt unconfirmed': [
+    'test/jobs/handler/job-edge-cases.test.ts',
     'counts no failure if all responses are lost, and the redelivered command finds the job ended',
   ],
 };

@@ -12,7 +12,7 @@ const writeKinds = ['put', 'update', 'delete', 'check'];
 
 /**
  * Rewrites modules as they load, so that they count each result that they create. Returns the live counters, with
- * names such as `result jobs/attempt/claim claimed`.
+ * names such as `result jobs/handler/claim claimed`.
  */
 export function instrumentResults(): Map<string, number> {
   const counts = new Map<string, number>();

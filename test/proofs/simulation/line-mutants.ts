@@ -31,7 +31,7 @@ export const lineMutants: Mutants = {
 
   // A worker passes the turn on before its job's event is published.
   'turn-passed-before-event': [
-    { file: 'lib/jobs/attempt/ending/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
+    { file: 'lib/jobs/handler/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
   ],
 
   // The relay and the timer pass the turn on although the topic has not accepted the job's event.
@@ -61,7 +61,7 @@ export const lineMutants: Mutants = {
   // A worker claims a job under a rate at once.
   'rate-takes-no-start-time': [
     {
-      file: 'lib/jobs/attempt/job-handler.ts',
+      file: 'lib/jobs/handler/job-handler.ts',
       find: 'await awaitStartTime(engine, command, context)',
       replace: "'claim'",
     },
@@ -70,7 +70,7 @@ export const lineMutants: Mutants = {
   // A worker takes a start time, but doesn't wait for it.
   'start-time-not-awaited': [
     {
-      file: 'lib/jobs/attempt/keep-rate.ts',
+      file: 'lib/jobs/handler/keep-rate.ts',
       find: 'await clock.sleep(elapsed(clock.now(), start.time));',
       replace: '',
     },
@@ -84,7 +84,7 @@ export const lineMutants: Mutants = {
   // The next job of a rate has to wait until this one has ended.
   'start-never-noted': [
     {
-      file: 'lib/jobs/attempt/job-handler.ts',
+      file: 'lib/jobs/handler/job-handler.ts',
       find: 'makeRoomUnderRate(engine, job, context),',
       replace: '',
     },
@@ -97,7 +97,7 @@ export const lineMutants: Mutants = {
 
   // A parent goes on when one child of each batch has ended.
   'parent-woken-by-first-child': [
-    { file: 'lib/jobs/children/batches.ts', find: 'children.every(', replace: 'children.some(' },
+    { file: 'lib/jobs/row/batches.ts', find: 'children.every(', replace: 'children.some(' },
   ],
 
   // The children of a cancelled job keep running.

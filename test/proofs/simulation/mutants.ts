@@ -23,12 +23,12 @@ export const mutants: Mutants = {
   // An attempt ends its job without checking the generation and the version.
   'unfenced-completion': [
     {
-      file: 'lib/jobs/attempt/ending/ending-write.ts',
+      file: 'lib/jobs/handler/ending-write.ts',
       find: 'generationIs(job.generation), ',
       replace: '',
     },
     {
-      file: 'lib/jobs/row/job-writes.ts',
+      file: 'lib/jobs/engine/job-writes.ts',
       find: 'const when = [...unchangedConditions(job), ',
       replace: "const when = [...(job.status === 'running' ? [] : unchangedConditions(job)), ",
     },
@@ -46,7 +46,7 @@ export const mutants: Mutants = {
   // A job's new state and its event are committed separately.
   'event-in-second-write': [
     {
-      file: 'lib/jobs/attempt/ending/end-attempt.ts',
+      file: 'lib/jobs/handler/end-attempt.ts',
       find: 'commitWithSubmissions([...transition.writes, ...userWrites], send);',
       replace: `
         commitWithSubmissions([{ ...transition.writes[0], append: undefined }, ...userWrites], send).then(async (commit) => {
@@ -60,7 +60,7 @@ export const mutants: Mutants = {
   // After a lost response, a worker takes its own claim for another worker's.
   'own-claim-not-recognized': [
     {
-      file: 'lib/jobs/attempt/claim.ts',
+      file: 'lib/jobs/handler/claim.ts',
       find: 'return checkRow(commit.row) ?? decideClaim(request, commit);',
       replace:
         "return checkRow(commit.row) ?? decideClaim(commit.kind === 'committed' ? request : { ...request, attemptId: '' }, commit);",
@@ -70,7 +70,7 @@ export const mutants: Mutants = {
   // The lease ends while the attempt may still be running.
   'lease-too-short': [
     {
-      file: 'lib/jobs/attempt/claim-request.ts',
+      file: 'lib/jobs/handler/claim-request.ts',
       find: 'leaseUntil: addDuration(now, lease)',
       replace: 'leaseUntil: addDuration(now, lease - remaining)',
     },
@@ -78,13 +78,13 @@ export const mutants: Mutants = {
 
   // A frozen worker takes the write of its crash for its own ending.
   'crash-keeps-attempt-id': [
-    { file: 'lib/jobs/attempt/ending/crash.ts', find: 'attemptId: undefined,', replace: '' },
+    { file: 'lib/jobs/outbox/crash.ts', find: 'attemptId: undefined,', replace: '' },
   ],
 
   // A job that has crashed keeps other jobs of its limit waiting.
   'crash-keeps-slot': [
     {
-      file: 'lib/jobs/attempt/ending/crash.ts',
+      file: 'lib/jobs/outbox/crash.ts',
       find: 'waitForRetry(job,',
       replace: 'waitForRetry({ ...job, slot: undefined },',
     },
@@ -93,7 +93,7 @@ export const mutants: Mutants = {
   // A job that has crashed runs again, although an operator has cancelled it.
   'crash-ignores-cancel': [
     {
-      file: 'lib/jobs/attempt/ending/crash.ts',
+      file: 'lib/jobs/outbox/crash.ts',
       find: 'job.cancelRequestedAt !== undefined',
       replace: 'false',
     },
@@ -102,7 +102,7 @@ export const mutants: Mutants = {
   // An outage of AWS uses up a job's `maxAttempts`.
   'outage-counts-as-failure': [
     {
-      file: 'lib/jobs/attempt/ending/decide-ending.ts',
+      file: 'lib/jobs/attempt/decide-ending.ts',
       find: "isOwnOutage(failure)) return { kind: 'retry', cause: 'outage',",
       replace: "isOwnOutage(failure)) return { kind: 'retry', cause: 'failure',",
     },
@@ -192,7 +192,7 @@ export const mutants: Mutants = {
   // Only the stream knows that a job has ended.
   'ended-job-not-due': [
     {
-      file: 'lib/jobs/row/due.ts',
+      file: 'lib/jobs/engine/due.ts',
       find: "...dueIn('check', job, dueAt),",
       replace: "...(hasEnded(job) ? { dueKey: undefined } : dueIn('check', job, dueAt)),",
     },
@@ -201,7 +201,7 @@ export const mutants: Mutants = {
   // A late mark takes a job out of the index although an operator has retried it.
   'unguarded-mark': [
     {
-      file: 'lib/jobs/row/job-writes.ts',
+      file: 'lib/jobs/engine/job-writes.ts',
       find: 'buildUpdate(job, fields, unchangedConditions(job))',
       replace: 'buildUpdate(job, fields, unchangedConditions(job).slice(0, 1))',
     },
@@ -210,7 +210,7 @@ export const mutants: Mutants = {
   // SQS delivers every command twice.
   'early-send-with-own-id': [
     {
-      file: 'lib/jobs/outbox/early-send.ts',
+      file: 'lib/jobs/engine/early-send.ts',
       find: 'isEarly: true as const',
       replace: "isEarly: true, id: message.id + 'early'",
     },

@@ -14,6 +14,6 @@ export const neighbourMutants: Mutants = {
 
   // The jobs of a crash run together again.
   'crashed-job-not-isolated': [
-    { file: 'lib/jobs/outbox/messages.ts', find: 'job.crashes > 0', replace: 'false' },
+    { file: 'lib/jobs/engine/messages.ts', find: 'job.crashes > 0', replace: 'false' },
   ],
 };

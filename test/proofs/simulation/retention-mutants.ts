@@ -15,13 +15,13 @@ export const retentionMutants: Mutants = {
 
   // A job that a bug has failed expires before an operator has seen it.
   'unexpected-failure-expires': [
-    { file: 'lib/jobs/row/due.ts', find: ' || awaitsOperator(job)', replace: '' },
+    { file: 'lib/jobs/engine/due.ts', find: ' || awaitsOperator(job)', replace: '' },
   ],
 
   // A job expires while its event waits for the topic.
   'expiry-ignores-unpublished-event': [
     {
-      file: 'lib/jobs/row/due.ts',
+      file: 'lib/jobs/engine/due.ts',
       find: 'if (job.published < job.lastEvent)',
       replace: 'if (false)',
     },

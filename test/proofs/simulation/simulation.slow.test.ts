@@ -15,7 +15,7 @@ describe('the coverage check', () => {
       'response send outage',
       'guard generation',
       'guard slot-holder',
-      'result jobs/attempt/claim claimed',
+      'result jobs/handler/claim claimed',
     ];
     const reached = cases.filter((name) => !unreached.includes(name) && !(name in coveredByTests));
     const counts = Object.fromEntries(reached.map((name) => [name, 1]));

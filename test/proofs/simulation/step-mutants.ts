@@ -93,7 +93,7 @@ export const stepMutants: Mutants = {
   // A job begins to wait although its notification has just arrived.
   'wait-misses-notification': [
     {
-      file: 'lib/jobs/attempt/ending/ending-write.ts',
+      file: 'lib/jobs/handler/ending-write.ts',
       find: 'when: [noNewNotification(job)]',
       replace: 'when: []',
     },

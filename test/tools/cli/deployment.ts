@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import type { JobId } from '../../../lib/core/ids.ts';
 import { addDuration, subtractDuration } from '../../../lib/core/time.ts';
 import { type Backend, createJobs, type JobView, minutes, permanent } from '../../../lib/index.ts';
-import { historyKey } from '../../../lib/jobs/row/history.ts';
+import { historyKey } from '../../../lib/jobs/engine/history.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { followUpJob, readCommandRecord } from '../../aws/support/command-record.ts';

@@ -6,22 +6,22 @@ import type { Backend } from '../../../lib/core/ports/backend.ts';
 import type { Write } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { type Instant, maxTime } from '../../../lib/core/time.ts';
+import { formatLine } from '../../../lib/jobs/definition/line-settings.ts';
+import { dueIn } from '../../../lib/jobs/engine/due.ts';
+import { buildPut, formatListKey } from '../../../lib/jobs/engine/job-writes.ts';
+import { buildCounterRaise } from '../../../lib/jobs/lines/counter.ts';
+import { buildSlotWrite } from '../../../lib/jobs/lines/line.ts';
 import {
   batchCountField,
   batchKey,
   batchSize,
   outcomeField,
   toStepKey,
-} from '../../../lib/jobs/children/batches.ts';
-import { buildCounterRaise } from '../../../lib/jobs/lines/counter.ts';
-import { buildSlotWrite } from '../../../lib/jobs/lines/line.ts';
-import { formatLine } from '../../../lib/jobs/lines/settings.ts';
-import { dueIn } from '../../../lib/jobs/row/due.ts';
+} from '../../../lib/jobs/row/batches.ts';
 import { ticketKey } from '../../../lib/jobs/row/entry-keys.ts';
 import { recordFailure } from '../../../lib/jobs/row/errors.ts';
 import { createJobId, getShard, type JobRow } from '../../../lib/jobs/row/job-row.ts';
-import { buildPut, formatListKey } from '../../../lib/jobs/row/job-writes.ts';
-import { recordField } from '../../../lib/jobs/steps/records.ts';
+import { recordField } from '../../../lib/jobs/row/records.ts';
 
 type Ground = Pick<Backend, 'store' | 'clock'>;
 

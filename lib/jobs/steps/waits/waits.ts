@@ -19,7 +19,7 @@ import {
   type RecordFields,
   recordField,
   type WaitRecord,
-} from '../records.ts';
+} from '../../row/records.ts';
 import { buildSaveWrite } from '../save-write.ts';
 
 /** A call of `job.sleep`, `job.waitFor` or `job.all` that has no outcome yet. */

@@ -2,8 +2,8 @@
 
 import { fatal } from '../../../core/failures/failure.ts';
 import { parseJobName, tables } from '../../../core/resources/resources.ts';
+import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import { createJobId, type JobRow } from '../../../jobs/row/job-row.ts';
-import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
 import {
   type JobFilters,
   selectJobs,

@@ -1,10 +1,10 @@
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
-import { readBatches } from '../../../jobs/children/batches.ts';
 import { previewChange } from '../../../jobs/client/operator-actions.ts';
 import { type EraseResult, eraseJob } from '../../../jobs/maintenance/erase.ts';
+import { readBatches } from '../../../jobs/row/batches.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { listRecords } from '../../../jobs/steps/records.ts';
+import { listRecords } from '../../../jobs/row/records.ts';
 import { formatCount } from '../../operations/format.ts';
 import { defineCommand } from '../command.ts';
 import { actionOptions, connect } from '../deployment.ts';

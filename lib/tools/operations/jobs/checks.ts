@@ -1,8 +1,8 @@
 import { fatal } from '../../../core/failures/failure.ts';
-import { checkRequest } from '../../../jobs/client/job-request.ts';
-import type { Job } from '../../../jobs/define/define-job.ts';
-import { getDefinition } from '../../../jobs/define/get-definition.ts';
+import type { Job } from '../../../jobs/define-job.ts';
+import { getDefinition } from '../../../jobs/definition/job-definition.ts';
 import { prepareNotification } from '../../../jobs/steps/waits/notifications.ts';
+import { checkRequest } from '../../../jobs/submit/job-request.ts';
 import type { JobChecks } from '../source.ts';
 
 /** Creates the checks of a source, in a process that has loaded these jobs. */

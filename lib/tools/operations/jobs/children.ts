@@ -1,13 +1,8 @@
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
-import {
-  type Batch,
-  batchSize,
-  countBatches,
-  readBatches,
-} from '../../../jobs/children/batches.ts';
+import { type Batch, batchSize, countBatches, readBatches } from '../../../jobs/row/batches.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { listRecords, recordField } from '../../../jobs/steps/records.ts';
+import { listRecords, recordField } from '../../../jobs/row/records.ts';
 import { found, readSection } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { readRows } from './rows.ts';

@@ -1,9 +1,9 @@
 import type { JobId } from '../../../core/ids.ts';
 import { type Json, tryParseJson } from '../../../core/values/json.ts';
 import { stepValueKey } from '../../../jobs/candidates.ts';
+import { readStoredInput } from '../../../jobs/engine/stored-input.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { readStoredInput } from '../../../jobs/row/stored-input.ts';
-import { findRecord, listRecords, recordField } from '../../../jobs/steps/records.ts';
+import { findRecord, listRecords, recordField } from '../../../jobs/row/records.ts';
 import { parseStepValue } from '../../../jobs/steps/step-json.ts';
 import { found, readSection } from '../section.ts';
 import type { JobSource } from '../source.ts';

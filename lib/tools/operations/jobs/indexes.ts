@@ -4,7 +4,7 @@ import type { JobId } from '../../../core/ids.ts';
 import type { Row, RowQuery, Store } from '../../../core/ports/store.ts';
 import { dueIndex, errorsIndex, tables } from '../../../core/resources/resources.ts';
 import type { Instant } from '../../../core/time.ts';
-import { type DuePartition, listDueKeys } from '../../../jobs/row/due.ts';
+import { type DuePartition, listDueKeys } from '../../../jobs/engine/due.ts';
 import { type ErrorPartition, listErrorKeys } from '../../../jobs/row/errors.ts';
 import { parseJobId } from '../../../jobs/row/job-row.ts';
 import { type Found, found, mapSection, readSection, type Section } from '../section.ts';

@@ -9,11 +9,11 @@ import {
   parseJobName,
   shards,
 } from '../../../core/resources/resources.ts';
-import { formatLine } from '../../../jobs/lines/settings.ts';
-import { type DuePartition, listDueKeys } from '../../../jobs/row/due.ts';
+import { formatLine } from '../../../jobs/definition/line-settings.ts';
+import { type DuePartition, listDueKeys } from '../../../jobs/engine/due.ts';
+import { formatListKey } from '../../../jobs/engine/job-writes.ts';
 import { listErrorKeys, listFailedKeys } from '../../../jobs/row/errors.ts';
 import { type JobRow, parseJobId } from '../../../jobs/row/job-row.ts';
-import { formatListKey } from '../../../jobs/row/job-writes.ts';
 import { listGroupNames, selectJobNames } from '../catalog.ts';
 import { formatError } from '../format.ts';
 import { found } from '../section.ts';

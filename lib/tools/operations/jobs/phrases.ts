@@ -2,8 +2,8 @@
 
 import { parseErrorName } from '../../../core/failures/error-ids.ts';
 import type { JobRow, JobState } from '../../../jobs/row/job-row.ts';
+import { listRecords } from '../../../jobs/row/records.ts';
 import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
-import { listRecords } from '../../../jobs/steps/records.ts';
 import { formatKey } from '../format.ts';
 import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
 import type { LineName } from './views.ts';

@@ -6,7 +6,7 @@ import type { Store } from '../../../core/ports/store.ts';
 import { parseJobName } from '../../../core/resources/resources.ts';
 import { thresholds } from '../../../core/telemetry/metric-names.ts';
 import { elapsed } from '../../../core/time.ts';
-import { readWellFormedJob } from '../../../jobs/row/malformed-rows.ts';
+import { readWellFormedJob } from '../../../jobs/engine/malformed-rows.ts';
 import { formatCommand } from '../action.ts';
 import { type Alert, reportUnreadable } from '../alert.ts';
 import { isRemoved } from '../catalog.ts';

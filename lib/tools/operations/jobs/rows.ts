@@ -1,8 +1,8 @@
 import { fatal } from '../../../core/failures/failure.ts';
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
+import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
 import { formatError } from '../format.ts';
 import type { UnreadableJob } from './views.ts';
 

@@ -1,7 +1,7 @@
 import { groupIndex } from '../../../core/resources/resources.ts';
-import { formatLine } from '../../../jobs/lines/settings.ts';
+import { formatLine } from '../../../jobs/definition/line-settings.ts';
+import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import { createJobId } from '../../../jobs/row/job-row.ts';
-import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { isQueueOrConsumer, listGroupNames, listLimits } from '../catalog.ts';
 import {

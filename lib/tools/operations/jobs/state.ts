@@ -11,7 +11,7 @@ import {
   type RunningJob,
   type WaitingJob,
 } from '../../../jobs/row/job-row.ts';
-import { findRecord } from '../../../jobs/steps/records.ts';
+import { findRecord } from '../../../jobs/row/records.ts';
 import { isRemoved } from '../catalog.ts';
 import { formatAge, formatCount, formatDistance } from '../format.ts';
 import type { JobSource } from '../source.ts';

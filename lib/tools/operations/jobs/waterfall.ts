@@ -4,14 +4,14 @@
 import { nameError } from '../../../core/failures/error-names.ts';
 import type { Instant } from '../../../core/time.ts';
 import { hasEnded, type JobRow, type PastAttempt } from '../../../jobs/row/job-row.ts';
-import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
-import { createStepKey } from '../../../jobs/steps/read-step.ts';
 import {
   findRecord,
   listRecords,
   recordField,
   type WaitRecord,
-} from '../../../jobs/steps/records.ts';
+} from '../../../jobs/row/records.ts';
+import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
+import { createStepKey } from '../../../jobs/steps/read-step.ts';
 import { formatCount, formatDistance } from '../format.ts';
 import { code, say, type Text, time } from '../text.ts';
 import { findLimit } from './phrases.ts';

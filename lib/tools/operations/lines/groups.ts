@@ -1,5 +1,5 @@
 import { parseJobName } from '../../../core/resources/resources.ts';
-import { formatLine } from '../../../jobs/lines/settings.ts';
+import { formatLine } from '../../../jobs/definition/line-settings.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { readDue } from '../jobs/indexes.ts';
 import type { Cause, GroupsView, GroupView, LineName } from '../jobs/views.ts';

@@ -1,4 +1,4 @@
-import { formatLine } from '../../../jobs/lines/settings.ts';
+import { formatLine } from '../../../jobs/definition/line-settings.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueItem, readDue } from '../jobs/indexes.ts';

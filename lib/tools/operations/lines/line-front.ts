@@ -3,8 +3,8 @@
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
 import type { Instant } from '../../../core/time.ts';
+import { maxConcurrency } from '../../../jobs/definition/line-settings.ts';
 import { parseHolder, slotPrefix } from '../../../jobs/lines/line.ts';
-import { maxConcurrency } from '../../../jobs/lines/settings.ts';
 import { entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { queryRows } from '../jobs/indexes.ts';

@@ -48,7 +48,7 @@ export const functions: readonly Assumption[] = [
     id: 'hard-timeout',
     claim: 'Lambda stops a function at its timeout, so a lease that lasts longer needs no renewal',
     source: 'Lambda developer guide, "Understanding the Lambda execution environment lifecycle"',
-    code: 'lib/jobs/attempt/claim.ts',
+    code: 'lib/jobs/handler/claim.ts',
     method:
       'A job blocks its thread past the timeout and then writes a row, which must never appear',
     async check(context) {

@@ -48,7 +48,7 @@ export const jobs: readonly Assumption[] = [
     claim:
       'SQS delivers a command again after a crash, so a group and its events stay in order across faults and waits',
     source: 'Lambda developer guide, "Using Lambda with Amazon SQS"',
-    code: 'lib/jobs/attempt/job-handler.ts',
+    code: 'lib/jobs/handler/job-handler.ts',
     method:
       'In three groups, the second job kills its process, runs too long, or sleeps for 12 seconds',
     async check(context) {

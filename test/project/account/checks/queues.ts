@@ -130,7 +130,7 @@ export const queues: readonly Assumption[] = [
     claim:
       'SQS forgets a deduplication id after 5 minutes, even if duplicates arrive meanwhile. So the timer can resend a lost command',
     source: 'API reference of SendMessage, which does not say whether a copy extends the time',
-    code: 'lib/jobs/outbox/messages.ts',
+    code: 'lib/jobs/engine/messages.ts',
     method: 'Sends the same message every 30 seconds, until it is delivered again',
     async check(context) {
       if (isOnEmulator()) throw new NotChecked('It takes over 5 minutes, so it runs only on AWS.');

@@ -22,7 +22,7 @@ export const transactions: readonly Assumption[] = [
     claim:
       'A write conflicts with an open transaction that creates its row, so only one of them creates it',
     source: paper,
-    code: 'lib/jobs/client/submit.ts',
+    code: 'lib/jobs/submit/submit.ts',
     method: 'Races a conditional put against such a transaction, and must see a conflict',
     async check(context) {
       const { clients, outputs, signal } = context;
@@ -54,7 +54,7 @@ export const transactions: readonly Assumption[] = [
     id: 'half-transaction',
     claim: 'The conditions of a transaction see all writes of another transaction, or none of them',
     source: paper,
-    code: 'lib/jobs/row/job-writes.ts',
+    code: 'lib/jobs/engine/job-writes.ts',
     method:
       'While a transaction creates 25 rows, others demand that one exists and another does not',
     async check(context) {

@@ -1,5 +1,5 @@
 import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
-import { findRecord, listRecords } from '../../../../lib/jobs/steps/records.ts';
+import { findRecord, listRecords } from '../../../../lib/jobs/row/records.ts';
 import { type Checker, findWrittenJobs, type JobChange } from './checker.ts';
 
 /** Checks that each child is created once, that a parent goes on only after all of them, and that a cancel reaches them. */

@@ -1,6 +1,6 @@
 import { durations, tables } from '../../../../lib/core/resources/resources.ts';
 import { elapsed, seconds } from '../../../../lib/core/time.ts';
-import { getDefinition } from '../../../../lib/jobs/define/get-definition.ts';
+import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
 import { counterKey } from '../../../../lib/jobs/lines/counter.ts';
 import { slotKey } from '../../../../lib/jobs/lines/line.ts';
 import { entryPrefix } from '../../../../lib/jobs/row/entry-keys.ts';

@@ -2,7 +2,7 @@ import { type Envelope, parseEnvelope } from '../../../../lib/core/cloud-event.t
 import type { OutgoingMessage } from '../../../../lib/core/ports/sender.ts';
 import { targets } from '../../../../lib/core/resources/resources.ts';
 import { elapsed, formatDuration, minutes } from '../../../../lib/core/time.ts';
-import { createCommand } from '../../../../lib/jobs/outbox/messages.ts';
+import { createCommand } from '../../../../lib/jobs/engine/messages.ts';
 import { createEventId } from '../../../../lib/jobs/row/row-format.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { TriggeredFault } from '../../../../lib/local/faults/faults.ts';

@@ -1,6 +1,6 @@
 import { durations } from '../../../../lib/core/resources/resources.ts';
 import { listNeededKeys } from '../../../../lib/jobs/candidates.ts';
-import { getDefinition } from '../../../../lib/jobs/define/get-definition.ts';
+import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { getIncarnationPrefix } from '../../../../lib/jobs/row/row-format.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';

@@ -1,7 +1,7 @@
 import { durations } from '../../../../lib/core/resources/resources.ts';
 import { elapsed, type Instant } from '../../../../lib/core/time.ts';
 import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
-import { findRecord, type WaitRecord } from '../../../../lib/jobs/steps/records.ts';
+import { findRecord, type WaitRecord } from '../../../../lib/jobs/row/records.ts';
 import { hasOutcome } from '../../../../lib/jobs/steps/waits/waits.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { EffectOf } from '../../../../lib/local/recorder.ts';

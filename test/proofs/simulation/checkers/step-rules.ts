@@ -8,7 +8,7 @@ import {
   isUserRecordField,
   listRecords,
   type WaitRecord,
-} from '../../../../lib/jobs/steps/records.ts';
+} from '../../../../lib/jobs/row/records.ts';
 import type { RowRules, RowTransition } from './checker.ts';
 
 /** The invariants of the steps, waits and notifications in a job's row. */

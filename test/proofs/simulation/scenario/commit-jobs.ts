@@ -1,6 +1,6 @@
 import { type Attempt, isFailure, type Job, seconds } from '../../../../lib/index.ts';
 import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
-import { findRecord } from '../../../../lib/jobs/steps/records.ts';
+import { findRecord } from '../../../../lib/jobs/row/records.ts';
 import type { Usable } from '../../../../lib/jobs/tables/uses.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';

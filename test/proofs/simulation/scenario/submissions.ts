@@ -1,10 +1,10 @@
 import { addDuration, toDate } from '../../../../lib/core/time.ts';
 import type { Job } from '../../../../lib/index.ts';
-import { checkRequest } from '../../../../lib/jobs/client/job-request.ts';
-import { createDraft, submitJob } from '../../../../lib/jobs/client/submit.ts';
-import { getDefinition } from '../../../../lib/jobs/define/get-definition.ts';
-import { createEngine } from '../../../../lib/jobs/outbox/early-send.ts';
+import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
+import { createEngine } from '../../../../lib/jobs/engine/early-send.ts';
 import { createJobId, type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
+import { checkRequest } from '../../../../lib/jobs/submit/job-request.ts';
+import { createDraft, submitJob } from '../../../../lib/jobs/submit/submit.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import type { SubmitAction, SubmitManyAction } from './actions.ts';
 import { jobs } from './jobs.ts';

@@ -3,12 +3,17 @@ import { fatal } from '../../../../core/failures/failure.ts';
 import { parseJobName } from '../../../../core/resources/resources.ts';
 import { applyCorrection, createCorrection } from '../../../../jobs/client/correct-input.ts';
 import { changeJob } from '../../../../jobs/client/operator-actions.ts';
-import { createDraft, submitJob } from '../../../../jobs/client/submit.ts';
-import { type Engine, type JobCheck, sendIfQueued, updateJob } from '../../../../jobs/engine.ts';
-import { createEngine } from '../../../../jobs/outbox/early-send.ts';
+import { createEngine } from '../../../../jobs/engine/early-send.ts';
+import {
+  type Engine,
+  type JobCheck,
+  sendIfQueued,
+  updateJob,
+} from '../../../../jobs/engine/engine.ts';
+import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
-import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
 import { notifyJob } from '../../../../jobs/steps/waits/notifications.ts';
+import { createDraft, submitJob } from '../../../../jobs/submit/submit.ts';
 import type { Outcome } from '../../action.ts';
 import type { JobChecks, JobSource } from '../../source.ts';
 import {

@@ -1,7 +1,7 @@
 // Says what an action on a job would do, in sentences.
 
-import type { CheckedRequest } from '../../../../jobs/client/job-request.ts';
 import { hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
+import { listRecords } from '../../../../jobs/row/records.ts';
 import {
   forgetCalls,
   hasStartedJobs,
@@ -11,7 +11,7 @@ import {
   nameStartStep,
   type SavedCall,
 } from '../../../../jobs/steps/forget-steps.ts';
-import { listRecords } from '../../../../jobs/steps/records.ts';
+import type { CheckedRequest } from '../../../../jobs/submit/job-request.ts';
 import { formatCount, formatError } from '../../format.ts';
 import { readWaiting } from '../../lines/line-front.ts';
 import type { JobSource } from '../../source.ts';

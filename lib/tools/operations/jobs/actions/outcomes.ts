@@ -1,8 +1,8 @@
 // Says how an action on a job has ended. A preview uses the same words if the action would change nothing.
 
 import type { ChangeResult } from '../../../../jobs/client/operator-actions.ts';
+import type { NotifyResult } from '../../../../jobs/definition/steps-api.ts';
 import { canRunAgain, type JobRow } from '../../../../jobs/row/job-row.ts';
-import type { NotifyResult } from '../../../../jobs/steps/api.ts';
 import type { Outcome } from '../../action.ts';
 import type { JobSource } from '../../source.ts';
 import { say } from '../../text.ts';

@@ -1,10 +1,10 @@
 import { assertNever } from '../../../../core/assert-never.ts';
 import type { JobId } from '../../../../core/ids.ts';
 import { checkReason, decideOperatorAction } from '../../../../jobs/client/operator-actions.ts';
-import { requireSameJob } from '../../../../jobs/client/same-job.ts';
+import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
 import { createJobId, type JobRow } from '../../../../jobs/row/job-row.ts';
-import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
 import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';
+import { requireSameJob } from '../../../../jobs/submit/same-job.ts';
 import { formatCommand, type Outcome, type Preview } from '../../action.ts';
 import { formatKey } from '../../format.ts';
 import type { JobSource } from '../../source.ts';

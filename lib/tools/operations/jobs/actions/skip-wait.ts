@@ -1,7 +1,11 @@
 import type { Instant } from '../../../../core/time.ts';
+import {
+  buildTransition,
+  extendChange,
+  type Transition,
+} from '../../../../jobs/engine/job-writes.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
-import { buildTransition, extendChange, type Transition } from '../../../../jobs/row/job-writes.ts';
-import { listRecords, recordField } from '../../../../jobs/steps/records.ts';
+import { listRecords, recordField } from '../../../../jobs/row/records.ts';
 import { wake } from '../../../../jobs/transitions.ts';
 
 /** Whether the job is in a sleep, or waits for a notification. */

@@ -1,0 +1,142 @@
+// The checks of `defineJob` and `declareJob`.
+
+import { retryNames } from '../../batch/retries/retry-policy.ts';
+import { fatal, settingFailure } from '../../core/failures/failure.ts';
+import { checkKeyText, isName } from '../../core/ids.ts';
+import { functionSettingNames } from '../../core/resources/function-settings.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
+import type { Duration } from '../../core/time.ts';
+import { isSchema, type Schema } from '../../core/values/schema.ts';
+import type { JobContract } from '../declare-job.ts';
+import type { CodeSettings, JobDefinition } from '../define-job.ts';
+import type { ScheduleSettings } from './schedule-settings.ts';
+import type { NotificationSchemas } from './steps-api.ts';
+
+/** The settings of a declaration, without the types of one job. */
+export type Contract = JobContract<string, unknown, unknown, unknown> & {
+  readonly output?: Schema<unknown, unknown>;
+};
+
+type Code = CodeSettings<string, unknown, unknown, unknown, unknown, never>;
+
+const contractNames: SettingNames<Omit<Contract, 'output'>> = {
+  name: true,
+  input: true,
+  group: true,
+  limit: { key: true, name: true, concurrency: true, rate: { count: true, per: true } },
+  notifications: true,
+};
+
+const codeNames: SettingNames<Code> = {
+  uses: true,
+  sharedQueue: true,
+  schedules: true,
+  codeVersion: true,
+  retention: true,
+  ...functionSettingNames,
+  retry: retryNames,
+  run: true,
+};
+
+const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
+  cron: true,
+  timeZone: true,
+  input: true,
+  catchUp: true,
+  overlap: true,
+};
+
+/** Checks the names of all settings of `defineJob(settings)`, and returns the part that `declareJob` would take. */
+export function extractContract(settings: object): Contract {
+  const { name, input, group, limit, notifications } = settings as Required<Contract>;
+  checkDefinedName(name);
+  if ('kind' in settings && settings.kind === 'job')
+    throw settingFailure(
+      `defineJob got the declaration of job "${name}" without its code. Pass { run } as the second argument`,
+    );
+  checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, ...codeNames });
+  return checkContract({ name, input, group, limit, notifications });
+}
+
+export function checkContract(settings: object): Contract {
+  const { name, input, output } = settings as Contract;
+  checkDefinedName(name);
+  checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, output: true });
+  if (!isSchema(input))
+    throw fatal(
+      'job-input-invalid',
+      `input of job "${name}" must be a Standard Schema, got ${typeof input}`,
+    );
+  if (output !== undefined && !isSchema(output))
+    throw settingFailure(`output of job "${name}" must be a Standard Schema, got ${typeof output}`);
+  return settings as Contract;
+}
+
+/** Checks the two arguments of `defineJob(declaration, settings)`. */
+export function checkDeclaredCode(declaration: Partial<JobDefinition>, settings: object): void {
+  if (declaration?.kind !== 'job' || declaration.run !== undefined)
+    throw settingFailure(
+      `the first of two arguments of defineJob must be the result of declareJob, got ${declaration?.kind === 'job' ? `job "${declaration.name}", which has its code` : typeof declaration}`,
+    );
+  checkSettingNames<object>(`the code of job "${declaration.name}"`, settings, codeNames);
+}
+
+export function checkCode(
+  name: string,
+  { schedules = {}, run }: Pick<Code, 'schedules'> & { readonly run: unknown },
+): void {
+  for (const [key, schedule] of Object.entries(schedules))
+    checkSettingNames<object>(`job "${name}"`, schedule, scheduleSettingNames, `schedules.${key}.`);
+  if (typeof run !== 'function')
+    throw fatal('job-code-invalid', `run of job "${name}" must be a function, got ${typeof run}`);
+}
+
+function checkDefinedName(name: string): void {
+  if (isName(name)) return;
+  throw fatal(
+    'job-name-invalid',
+    `a job's name must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name) ?? typeof name}`,
+  );
+}
+
+export function checkCodeVersion(name: string, codeVersion = 1): number {
+  if (Number.isSafeInteger(codeVersion) && codeVersion >= 1) return codeVersion;
+  throw fatal(
+    'job-code-invalid',
+    `codeVersion of job "${name}" must be an integer of at least 1, got ${codeVersion}`,
+  );
+}
+
+export function checkRetention(
+  name: string,
+  retention: Duration | undefined,
+): Duration | undefined {
+  if (retention === undefined) return undefined;
+  if (Number.isFinite(retention) && retention >= durations.minRetention) return retention;
+  const value = typeof retention === 'number' ? `${retention} ms` : JSON.stringify(retention);
+  throw fatal(
+    'setting-invalid',
+    `retention of job "${name}" must be at least days(1), got ${value}. Leave it out to keep jobs forever`,
+  );
+}
+
+export function checkNotifications(
+  jobName: string,
+  schemas: NotificationSchemas = {},
+): ReadonlyMap<string, Schema<unknown, unknown>> {
+  const notifications = new Map(Object.entries(schemas));
+  for (const [name, schema] of notifications) {
+    checkKeyText(
+      name,
+      'job-notifications-invalid',
+      `the name of a notification of job "${jobName}"`,
+    );
+    if (!isSchema(schema))
+      throw fatal(
+        'job-notifications-invalid',
+        `notification ${JSON.stringify(name)} of job "${jobName}" needs a Standard Schema`,
+      );
+  }
+  return notifications;
+}

@@ -1,0 +1,33 @@
+import { settingFailure } from '../../core/failures/failure.ts';
+import { isName } from '../../core/ids.ts';
+import type { Job } from '../define-job.ts';
+import { getDefinition } from './job-definition.ts';
+
+/** A job's queue is named after the job, unless it is shared. */
+export function getQueueName(job: Job): string {
+  return getDefinition(job).sharedQueue ?? job.name;
+}
+
+/** Returns the jobs of each queue, by the queue's name. @throws Failure `setting-invalid` for a bad `sharedQueue` */
+export function groupByQueue(jobs: readonly Job[]): ReadonlyMap<string, readonly Job[]> {
+  const queues = new Map<string, readonly Job[]>();
+  for (const job of jobs) {
+    const name = getQueueName(job);
+    if (name !== job.name) checkSharedQueue(job, name, jobs);
+    queues.set(name, [...(queues.get(name) ?? []), job]);
+  }
+  return queues;
+}
+
+/** The command line takes the name of a job or a queue, so one name must not stand for two queues. */
+function checkSharedQueue(job: Job, name: string, jobs: readonly Job[]): void {
+  if (!isName(name))
+    throw settingFailure(
+      `sharedQueue of job "${job.name}" must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name)}`,
+    );
+  const namesake = jobs.find((other) => other.name === name);
+  if (namesake !== undefined && getQueueName(namesake) !== name)
+    throw settingFailure(
+      `job "${job.name}" has the sharedQueue "${name}", but job "${name}" has "${getQueueName(namesake)}". Give both the same, or choose another name`,
+    );
+}

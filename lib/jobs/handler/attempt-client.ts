@@ -1,0 +1,39 @@
+import { copyArgument } from '../../core/values/copy-argument.ts';
+import type { AttemptState } from '../attempt/attempt.ts';
+import { createClient, type JobClient } from '../client/client.ts';
+import type { Attempt, JobDefinition } from '../define-job.ts';
+import { getPermissions } from '../definition/job-definition.ts';
+import type { Engine } from '../engine/engine.ts';
+import type { StepRunner } from '../steps/step-runner.ts';
+
+/** Creates `job.jobs`. It changes nothing once the attempt is over, and a missing `await` loses no change and no error. */
+export function createAttemptClient(
+  attempt: AttemptState,
+  steps: StepRunner,
+  definition: JobDefinition,
+  engine: Engine,
+): Attempt<unknown>['jobs'] {
+  const client = createClient(attempt.backend, getPermissions(definition), {
+    ...engine,
+    scope: attempt,
+  });
+  const whileHeld =
+    <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
+    (...args: Arguments): Promise<Result> => {
+      const send = async () => {
+        const copies = copyArgument(args);
+        await attempt.ensureHeld();
+        return method(...copies);
+      };
+      return steps.requests.add(steps.requests.finishBeforeWaiting(send()));
+    };
+  return {
+    get: whileHeld(client.get),
+    list: (...args: Parameters<JobClient['list']>) =>
+      steps.requests.readBeforeWaiting(client.list(...args)),
+    readStep: whileHeld(client.readStep),
+    notify: whileHeld(client.notify),
+    cancel: whileHeld(client.cancel),
+    retry: whileHeld(client.retry),
+  } as JobClient;
+}

@@ -1,0 +1,177 @@
+import type { RetryPolicy } from '../../batch/retries/retry-policy.ts';
+import { assertNever } from '../../core/assert-never.ts';
+import { findOwnFailure } from '../../core/failures/classify-own-error.ts';
+import { type Failure, transient } from '../../core/failures/failure.ts';
+import type { ObjectInfo } from '../../core/ports/bucket.ts';
+import { commitWithRetry } from '../../core/ports/commit.ts';
+import type { Write } from '../../core/ports/store.ts';
+import type { Json } from '../../core/values/json.ts';
+import type { AttemptAction, AttemptState } from '../attempt/attempt.ts';
+import { decideAfterFailure, decideByError } from '../attempt/decide-ending.ts';
+import { interpretCommit, type Superseded, type WriteResult } from '../fencing.ts';
+import type { JobLimit, JobRow, RunningJob } from '../row/job-row.ts';
+import { findRecord } from '../row/records.ts';
+import type { WaitingEnding } from '../steps/waits/waits.ts';
+import { commitWithSubmissions } from '../submit/commit-submissions.ts';
+import { describeRefusal, type PreparedWrite } from '../submit/prepare-writes.ts';
+import { buildEnding } from './ending-write.ts';
+import { chooseRetryDelay } from './retry-delay.ts';
+
+/** How an attempt ends. Except for `retry`, the kind is the job's new status. */
+export type Ending =
+  | {
+      readonly kind: 'succeeded';
+      readonly data: Json | undefined;
+      readonly result?: ObjectInfo | undefined;
+      /** The user's own writes, which are committed together with the job. */
+      readonly writes: readonly PreparedWrite[];
+    }
+  | { readonly kind: 'failed'; readonly failure: Failure }
+  | { readonly kind: 'cancelled' }
+  | RetryEnding
+  | WaitingEnding;
+
+/** The job runs again after a delay. */
+export interface RetryEnding {
+  readonly kind: 'retry';
+  /**
+   * - `failure`: `run` threw an error or ran too long. It counts towards `retry.maxAttempts`.
+   * - `interruption`: `run` had to stop, but has not failed. Its worker shuts down, or it ran out of time after a late
+   *   start or after making progress.
+   * - `request`: `run` returned `retryLater(…)`, a notification arrived just before the job began to wait, or the
+   *   job has to join a `limit` first.
+   * - `outage`: AWS or another system is down, or our own requests have used up the attempt's time.
+   */
+  readonly cause: 'failure' | 'interruption' | 'request' | 'outage';
+  readonly failure: Failure;
+  /** Steps that have run out of time too often. The next attempt throws `failure` for them. */
+  readonly givenUpSteps?: readonly string[];
+  /** The limit that a deployment has added since the job was submitted. */
+  readonly limit?: JobLimit | undefined;
+}
+
+type EndResult =
+  /** The ending is saved. After a cancel request or a notification it may differ from the one that was decided. */
+  | { readonly kind: 'ended'; readonly job: JobRow; readonly ending: Ending }
+  | Superseded
+  /** DynamoDB did not respond, or refused every try. If the job is still running when its lease ends, that counts as a crash. */
+  | { readonly kind: 'unconfirmed' };
+
+/** How often an ending is tried, because a cancel request or a notification can change the row before each try. */
+const maxTries = 4;
+
+/**
+ * Ends an attempt with one write: the job's new state, its result and its event.
+ *
+ * If one of the user's own `writes` is refused or invalid, the attempt ends as a failure that says why.
+ */
+export async function endAttempt(
+  attempt: AttemptState,
+  ending: Ending,
+  retry: RetryPolicy,
+): Promise<EndResult> {
+  let commit: EndingCommit;
+  try {
+    commit = await commitEnding(attempt, ending, retry);
+  } catch (error) {
+    // Only a success carries the user's own `writes`. They may be invalid, or name a table that isn't deployed.
+    const failure = findOwnFailure(error);
+    if (failure === undefined || ending.kind !== 'succeeded') throw error;
+    return endAttempt(attempt, decideByError(failure, attempt, retry), retry);
+  }
+  const { result } = commit;
+  switch (result.kind) {
+    case 'committed':
+      return { kind: 'ended', job: result.job, ending: commit.ending };
+    case 'user-write-refused': {
+      const failure = userWriteFailure(ending, result.index);
+      return endAttempt(attempt, decideAfterFailure(failure, attempt.job, retry), retry);
+    }
+    case 'superseded':
+      attempt.onSuperseded(result, actionNames[commit.ending.kind]);
+      return result;
+    case 'row-changed':
+    case 'newer-schema':
+    case 'unconfirmed':
+      return { kind: 'unconfirmed' };
+    default:
+      return assertNever(result);
+  }
+}
+
+/** Saves the ending, and tries again with the new version of the row if a cancel request or a notification has changed it. */
+async function commitEnding(
+  attempt: AttemptState,
+  intended: Ending,
+  retry: RetryPolicy,
+): Promise<EndingCommit> {
+  const { backend, context } = attempt;
+  const userWrites = intended.kind === 'succeeded' ? intended.writes.map(({ write }) => write) : [];
+  // The attempt allows no AWS calls once `run` has ended. `invocationScope` allows them until the invocation ends.
+  const send = (all: readonly Write[]) => commitWithRetry(backend, all, context.invocationScope);
+  for (let tries = 1; ; tries++) {
+    const ending = applyCancelRequest(attempt.job, applyNewNotification(attempt.job, intended));
+    const build = () =>
+      buildEnding(attempt.job, ending, {
+        now: backend.clock.now(),
+        trace: context.trace,
+        mayLeaveOrphans: attempt.mayLeaveOrphans(ending),
+        step: findFailingStep(attempt),
+        chooseDelay: (next) => chooseRetryDelay(backend, retry, attempt.job, next),
+      });
+    let job: JobRow = attempt.job;
+    const commit = await attempt.saveWork(() => {
+      // During an outage, `saveWork` calls this again and again. The write gets the current time in each call, or its event
+      // would be overdue as soon as it is saved.
+      const transition = build();
+      job = transition.job;
+      return commitWithSubmissions([...transition.writes, ...userWrites], send);
+    });
+    // A single write returns the new row, but a transaction doesn't. We then take the row that `buildEnding` has computed.
+    if (commit.kind === 'committed' && commit.row === undefined)
+      return { ending, result: { kind: 'committed', job } };
+    const result = interpretCommit(attempt.job, job.status, commit);
+    if (result.kind !== 'row-changed' || tries === maxTries) return { ending, result };
+    attempt.onNewRow(result.job);
+  }
+}
+
+/** The ending that was written, and the result of that write. */
+interface EndingCommit {
+  readonly ending: Ending;
+  readonly result: WriteResult;
+}
+
+/** A job must not wait for a notification that has already arrived, so it runs again if there is one that `run` hasn't seen. */
+export function applyNewNotification(job: RunningJob, ending: Ending): Ending {
+  if (ending.kind !== 'waiting' || ending.receivedBytes === job.receivedBytes) return ending;
+  const failure = transient('notified', 'a notification arrived while the job began to wait');
+  return { kind: 'retry', cause: 'request', failure };
+}
+
+/** After a cancel request, finished work is kept, and every other ending cancels the job. */
+export function applyCancelRequest(job: RunningJob, ending: Ending): Ending {
+  return job.cancelRequestedAt !== undefined && ending.kind !== 'succeeded'
+    ? { kind: 'cancelled' }
+    : ending;
+}
+
+const actionNames: Readonly<Record<Ending['kind'], AttemptAction>> = {
+  succeeded: 'complete',
+  failed: 'fail',
+  cancelled: 'cancel',
+  retry: 'retry',
+  waiting: 'wait',
+};
+
+function userWriteFailure(ending: Ending, index: number): Failure {
+  const refused = ending.kind === 'succeeded' ? ending.writes[index] : undefined;
+  const { message, facts } = describeRefusal('job.complete', refused);
+  return transient('condition-failed', message, { facts });
+}
+
+/** Returns the first unfinished step, or else the one that has failed, unless its outcome is already saved. */
+function findFailingStep({ job, unfinishedSteps, failedStep }: AttemptState): string | undefined {
+  const [name = failedStep] = unfinishedSteps;
+  return name === undefined || findRecord(job, 'step', name) ? undefined : name;
+}

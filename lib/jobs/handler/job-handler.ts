@@ -1,0 +1,315 @@
+import { shortestDelay } from '../../batch/backoff.ts';
+import { requireDeadLetterTarget, sendToDeadLetterQueue } from '../../batch/retries/dead-letter.ts';
+import { deferredOutcome, handleInfrastructureError } from '../../batch/retries/delays.ts';
+import { Isolation } from '../../batch/retries/isolation.ts';
+import { type RetryPolicy, resolveRetryPolicy } from '../../batch/retries/retry-policy.ts';
+import type { Outcome } from '../../batch/run-batch.ts';
+import { createSqsHandler, type ProcessMessage, type SqsHandler } from '../../batch/sqs-handler.ts';
+import type { Message } from '../../batch/sqs-messages.ts';
+import { assertNever } from '../../core/assert-never.ts';
+import { type Envelope, parseEnvelope } from '../../core/cloud-event.ts';
+import { type Failure, fatal, isFailure, transient } from '../../core/failures/failure.ts';
+import { createFailureText } from '../../core/failures/failure-text.ts';
+import type { MessageContext } from '../../core/invocation/handler-context.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import { assertRules, jobLimitRules } from '../../core/resources/queue-limits.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
+import { add, addDuration, elapsed, min, seconds } from '../../core/time.ts';
+import { jobLimits } from '../constants.ts';
+import type { Job, JobDefinition } from '../define-job.ts';
+import { describeJobs } from '../definition/deployed-jobs.ts';
+import { getDefinition } from '../definition/job-definition.ts';
+import { createEngine } from '../engine/early-send.ts';
+import type { Engine } from '../engine/engine.ts';
+import { buildTransition, extendChange } from '../engine/job-writes.ts';
+import { reportMalformedRow } from '../engine/malformed-rows.ts';
+import {
+  emitDeferredCommand,
+  emitEnding,
+  emitForCommand,
+  emitForJob,
+} from '../engine/telemetry.ts';
+import { endCrashedAttempt } from '../outbox/crash.ts';
+import { recordFailure } from '../row/errors.ts';
+import type { JobRow, RunningJob } from '../row/job-row.ts';
+import { waitForRetry } from '../transitions.ts';
+import { type ClaimResult, claimJob } from './claim.ts';
+import { type ClaimRequest, createClaimRequest } from './claim-request.ts';
+import { handOver, makeRoomUnderRate } from './hand-over.ts';
+import { awaitStartTime } from './keep-rate.ts';
+import { runJob } from './run-job.ts';
+
+/**
+ * Creates the Lambda handler for the jobs of one queue. Users reach it through `createHandler`.
+ *
+ * SQS delivers a *command* for each job: a message that says "run this job". The Lambda handler claims the job, runs
+ * its code and saves how it ended.
+ *
+ * @privateRemarks
+ * To follow a job through the source, read on in this order:
+ * 1. `jobs/transitions.ts` lists the states of a job, and what changes them.
+ * 2. `jobs/handler/claim.ts` makes this worker the job's owner.
+ * 3. `jobs/handler/run-job.ts` runs the job's code, and saves how it ended. That write also adds an event to the job's row.
+ * 4. `jobs/outbox/follow-up.ts` publishes the event, and lets the next job of the group go on.
+ *
+ * For how a job gets its group's turn, read `jobs/lines/line.ts` and `jobs/lines/advance-line.ts`. For what happens
+ * when the table's stream loses a write, read `jobs/engine/due.ts` and `jobs/outbox/due-jobs.ts`.
+ *
+ * @throws Failure at start if a job was not made by `defineJob`, if two jobs have the same name, or if the timeout of a
+ * job doesn't fit into that of the function
+ */
+export function createJobHandler(backend: Backend, jobs: readonly Job[]): SqsHandler {
+  const policy = resolveJobHandlerPolicy(jobs, backend);
+  requireDeadLetterTarget(policy.backend);
+  return createSqsHandler({}, policy.backend, (batch) => createCommandProcessor(policy, batch));
+}
+
+/** Creates the function that processes the commands of one invocation. */
+function createCommandProcessor(
+  policy: JobHandlerPolicy,
+  batch: readonly Message<string>[],
+): ProcessMessage {
+  const { visibility, random } = policy.backend;
+  const commands = new Map(batch.map((message) => [message, parseCommand(message.body)]));
+  const getCrashes = (message: Message<string>) => countCrashes(commands.get(message));
+  const isSuspect = async (message: Message<string>) => getCrashes(message) > 0;
+  const isolation = new Isolation({ batch, visibility, random, isSuspect });
+  return async (message, context) => {
+    const deferral =
+      (await isolation.deferToSuspect(message, context)) ??
+      (mustRunAlone(getCrashes(message), context)
+        ? isolation.deferUntilAlone(message, context)
+        : undefined);
+    return (
+      deferral ??
+      processCommand(policy, commands.get(message) as Command | Failure, message, context)
+    );
+  };
+}
+
+/** Returns how often the job of a command has crashed since it last made progress. */
+function countCrashes(command: Command | Failure | undefined): number {
+  return Number(Object(command).data?.crashes) || 0;
+}
+
+/**
+ * On Lambda, a job that was in a crash gets an invocation to itself, so its next crash is its own.
+ *
+ * A container's jobs can take hours, and one crash hits them all. If they then ran one by one, the last would be days
+ * late. So a container keeps apart only the jobs that one more crash would fail: it runs one of them at a time.
+ */
+function mustRunAlone(crashes: number, { worker }: MessageContext): boolean {
+  return crashes >= (worker === undefined ? 1 : jobLimits.crashes - 1);
+}
+
+/** Processes one command: claims its job, runs it and ends the attempt. */
+async function processCommand(
+  policy: JobHandlerPolicy,
+  command: Command | Failure,
+  message: Message<string>,
+  context: MessageContext,
+): Promise<Outcome> {
+  const { backend } = policy;
+  try {
+    if (isFailure(command)) {
+      emitForCommand(backend, message, { kind: 'job-message-invalid' });
+      return await sendToDeadLetterQueue({ backend, message, context }, command);
+    }
+
+    const definition = policy.jobs.get(command.jobName);
+    if (definition === undefined) return deferCommand(backend, message, 'unknown-job');
+
+    return await claimAndRun(policy, command, { message, context, definition });
+  } catch (error) {
+    // Errors of the job's own code don't get here: `runJob` saves them as the end of the attempt.
+    return handleInfrastructureError(policy, message, error);
+  }
+}
+
+/** The message with a job's command, and the definition of that job. */
+export interface CommandDelivery {
+  readonly message: Message<string>;
+  readonly context: MessageContext;
+  readonly definition: JobDefinition;
+}
+
+async function claimAndRun(
+  policy: JobHandlerPolicy,
+  command: Envelope,
+  delivery: CommandDelivery,
+): Promise<Outcome> {
+  const { backend, engine } = policy;
+  const { context, definition } = delivery;
+  if (definition.limit?.interval !== undefined) {
+    const next = await awaitStartTime(engine, command, context);
+    if (next === 'postponed') return { kind: 'done' };
+    if (next === 'changed') return deferredOutcome(shortestDelay);
+  }
+  const request = createClaimRequest(backend, command, context, definition);
+  const claim = await context.ownRequests.measure(() => claimJob(backend, request, context));
+  if (claim.kind !== 'claimed') return handleUnclaimedJob(policy, delivery, request, claim);
+
+  const { job } = claim;
+  emitForJob(backend, job, { kind: 'job-claimed' });
+  const [outcome] = await Promise.all([
+    runJob(policy, { ...delivery, job }),
+    makeRoomUnderRate(engine, job, context),
+  ]);
+  return outcome;
+}
+
+type Command = Envelope & { readonly jobName: string };
+
+/** Returns a failure if the message is not a command. No retry can help then. */
+function parseCommand(body: string): Command | Failure {
+  try {
+    const envelope = parseEnvelope(body);
+    const jobName = /^(.+)-[0-9a-f]{32}$/.exec(envelope.subject)?.[1];
+    if (jobName !== undefined && envelope.type === `${jobName}.run`)
+      return { ...envelope, jobName };
+    return fatal(
+      'not-a-job-message',
+      `a job queue accepts only messages of type "<job name>.run" with the id of such a job, got ${JSON.stringify(envelope.type.slice(0, 100))}`,
+    );
+  } catch (error) {
+    if (isFailure(error)) return error;
+    throw error;
+  }
+}
+
+/** Decides what happens to a command whose job was not claimed, or may not have been. */
+async function handleUnclaimedJob(
+  policy: JobHandlerPolicy,
+  { message, context }: CommandDelivery,
+  request: ClaimRequest,
+  claim: Exclude<ClaimResult, { readonly kind: 'claimed' }>,
+): Promise<Outcome> {
+  const { backend } = policy;
+  switch (claim.kind) {
+    case 'running-elsewhere': {
+      // Most attempts end long before their lease, so the command returns within `longestDeferral`.
+      const timeLeft = elapsed(backend.clock.now(), claim.retryAt);
+      return deferredOutcome(min(add(timeLeft, seconds(1)), durations.longestDeferral));
+    }
+    case 'crashed':
+      return handleCrash(policy.engine, claim.job, context);
+    case 'outdated':
+    case 'already-ended': {
+      // SQS delivered the command twice, or a worker returned it because DynamoDB didn't confirm the job's end.
+      const duration = elapsed(request.now, backend.clock.now());
+      emitForCommand(backend, message, { kind: 'message-duplicate', duration });
+      return { kind: 'done' };
+    }
+    case 'deleted':
+      emitForCommand(backend, message, { kind: 'job-message-ignored', reason: 'deleted' });
+      return { kind: 'done' };
+    case 'newer-schema':
+      return deferCommand(backend, message, claim.kind);
+    case 'newer-code': {
+      const deferral = deferCommand(backend, message, claim.kind);
+      return (await deferJob(policy.engine, claim.job, context)) ? { kind: 'done' } : deferral;
+    }
+    case 'malformed': {
+      reportMalformedRow(backend, claim.row, claim.defect);
+      const text = `the row of job ${request.id} is malformed: ${claim.defect}. Repair it, then redrive this message`;
+      return sendToDeadLetterQueue({ backend, message, context }, fatal('row-malformed', text));
+    }
+    case 'unconfirmed': {
+      const text = `DynamoDB did not confirm the start of job ${request.id}`;
+      return handleInfrastructureError(policy, message, transient('claim-unconfirmed', text));
+    }
+    default:
+      return assertNever(claim);
+  }
+}
+
+/** This command is done, since the retry gets a new one. If DynamoDB refuses to record the crash, it is delivered again. */
+async function handleCrash(
+  engine: Engine,
+  job: RunningJob,
+  context: MessageContext,
+): Promise<Outcome> {
+  const next = await endCrashedAttempt({ ...engine, scope: context.invocationScope }, job);
+  if (next === undefined) return deferredOutcome(shortestDelay);
+  await handOver(engine, next, context);
+  return { kind: 'done' };
+}
+
+/** Defers a command that this deployment can't process, in case a newer one is being rolled out. */
+function deferCommand(
+  backend: Backend,
+  message: Message<string>,
+  reason: 'unknown-job' | 'newer-schema' | 'newer-code',
+): Outcome {
+  emitDeferredCommand(backend, message, reason);
+  return deferredOutcome(durations.longestDeferral);
+}
+
+/**
+ * After a rollback, no worker can run a job that newer code has begun. So that it doesn't keep its slot meanwhile, we
+ * make it wait for a retry in a minute. That uses up no attempt, but is reported like an outage, so an alarm fires
+ * after 10 minutes. Returns whether the wait was written.
+ */
+async function deferJob(engine: Engine, job: JobRow, context: MessageContext): Promise<boolean> {
+  if (job.status !== 'queued') return false;
+  const now = engine.clock.now();
+  const failure = transient(
+    'newer-code',
+    `the job began with codeVersion ${job.codeVersion}, and the deployed code is older. Deploy that version or a later one, or cancel the job`,
+  );
+  const set = recordFailure(job, 'retrying', createFailureText(failure), now);
+  const change = extendChange(waitForRetry(job, addDuration(now, durations.longestDeferral)), {
+    set,
+  });
+  const { job: waiting, writes } = buildTransition(job, change, now);
+  if ((await tryCommit(engine, writes, context.invocationScope)).kind === 'refused') return false;
+  emitEnding(engine, waiting, { kind: 'retry', cause: 'outage', failure });
+  await handOver(engine, waiting, context);
+  return true;
+}
+
+/** The jobs of a handler, and the backend on which they run. */
+export interface JobHandlerPolicy {
+  /** The definitions by name. */
+  readonly jobs: ReadonlyMap<string, JobDefinition>;
+  readonly backend: Backend;
+  readonly engine: Engine;
+  /** For errors outside an attempt. Within one, the job's own `retry` applies. */
+  readonly retry: RetryPolicy;
+}
+
+/** Fills in the defaults, and reads each part of the backend once, so that a missing setting fails at start. */
+function resolveJobHandlerPolicy(jobs: readonly Job[], backend: Backend): JobHandlerPolicy {
+  const { store, bucket, sender, visibility, clock, random, functionLimits } = backend;
+  const observe = ignoreObserverErrors(backend.observe);
+  const policy = {
+    jobs: mapByName(jobs),
+    backend: { store, bucket, sender, visibility, clock, random, observe, functionLimits },
+    retry: resolveRetryPolicy(),
+  };
+  if (functionLimits !== undefined) {
+    for (const job of policy.jobs.values()) {
+      const subject = `job "${job.name}"`;
+      assertRules(jobLimitRules(job.timeout, functionLimits), subject);
+    }
+  }
+  return { ...policy, engine: createEngine(policy.backend, describeJobs(jobs)) };
+}
+
+function mapByName(jobs: readonly Job[]): ReadonlyMap<string, JobDefinition> {
+  const definitions = new Map<string, JobDefinition>();
+  for (const definition of jobs.map(getDefinition)) {
+    const { name } = definition;
+    if (typeof definition.run !== 'function')
+      throw fatal(
+        'job-not-defined',
+        `job "${name}" is only declared. Pass the result of defineJob(declaration, { run })`,
+      );
+    if (definitions.has(name))
+      throw fatal('job-name-twice', `two jobs are named "${name}": rename one of them`);
+    definitions.set(name, definition);
+  }
+  return definitions;
+}

@@ -1,0 +1,45 @@
+// Only the worker knows when a job really starts. So it is the worker that keeps the rate of a limit, and the rate also
+// holds when many commands arrive at once, as they do after an outage or a pause.
+
+import type { Envelope } from '../../core/cloud-event.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { MessageContext } from '../../core/invocation/handler-context.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import { addDuration, elapsed, min, multiply } from '../../core/time.ts';
+import type { Engine } from '../engine/engine.ts';
+import { buildTransition } from '../engine/job-writes.ts';
+import { readWellFormedJob } from '../engine/malformed-rows.ts';
+import { takeStartTime } from '../lines/counter.ts';
+import { findCurrentLimit, rateLookAhead } from '../lines/line.ts';
+import { waitForRate } from '../transitions.ts';
+
+/**
+ * Call this just before a claim. It takes the next start time of the job's rate, and sleeps until then.
+ *
+ * - `claim`: the time has come, or the job needs none.
+ * - `postponed`: the time is too far away, so the job now waits for it, and gets a new command then.
+ * - `changed`: the time is too far away, but somebody changed the job before we could make it wait.
+ */
+export async function awaitStartTime(
+  engine: Engine,
+  command: Envelope,
+  context: MessageContext,
+): Promise<'claim' | 'postponed' | 'changed'> {
+  const { clock, store, deployed } = engine;
+  // A duplicate of a command must not use up a start. The claim finds out what is wrong with it.
+  const job = await readWellFormedJob(store, command.subject as JobId);
+  if (job?.status !== 'queued' || job.queuedVersion !== command.version) return 'claim';
+  const limit = findCurrentLimit(deployed, job);
+  if (limit?.interval === undefined) return 'claim';
+
+  const longestSleep = min(rateLookAhead, multiply(context.remaining(), 1 / 10));
+  const rate = { line: limit.line, interval: limit.interval };
+  const latest = addDuration(clock.now(), longestSleep);
+  const start = await takeStartTime({ ...engine, scope: context }, rate, latest);
+  if (start.isTaken) {
+    await clock.sleep(elapsed(clock.now(), start.time));
+    return 'claim';
+  }
+  const { writes } = buildTransition(job, waitForRate(limit, start.time), clock.now());
+  return (await tryCommit(engine, writes, context)).kind === 'committed' ? 'postponed' : 'changed';
+}

@@ -1,0 +1,67 @@
+import type { TraceContext } from '../../core/cloud-event.ts';
+import { forEachConcurrently } from '../../core/concurrency.ts';
+import { splitIntoChunks } from '../../core/cursor.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { type Engine, sendIfQueued } from '../engine/engine.ts';
+import { findFirstLine } from '../lines/advance-line.ts';
+import type { CheckedRequest } from './job-request.ts';
+import { createDraft, type SubmittedJob, submitJob, submitJobs } from './submit.ts';
+
+/** A job with an entry takes two of a transaction's 100 items, and its grant checks the entries before it. */
+const jobsPerTransaction = 20;
+
+/** SQS takes ten commands in a request. */
+const jobsPerSend = 10;
+
+/** With ten writes each, these stay within the 50 sockets of an AWS SDK client. */
+const concurrency = 5;
+
+/**
+ * Submits checked requests, and returns how many jobs it created.
+ *
+ * The jobs of one line are written in transactions, one after the other. That keeps a group in the order of the list,
+ * and stays below the 1,000 write units a second that the partition of a line takes.
+ */
+export async function submitMany(
+  { backend, engine }: { readonly backend: Backend; readonly engine: Engine },
+  requests: readonly CheckedRequest[],
+  trace: TraceContext | undefined,
+): Promise<number> {
+  let created = 0;
+  const draft = (request: CheckedRequest) => createDraft(backend, request, { trace });
+
+  async function finish(submitted: readonly SubmittedJob[]): Promise<void> {
+    const newJobs = submitted.filter(({ kind }) => kind === 'created');
+    created += newJobs.length;
+    await Promise.all(newJobs.map(({ job }) => sendIfQueued(engine, job)));
+  }
+
+  async function submitSideBySide(chunk: readonly CheckedRequest[]): Promise<void> {
+    const submissions = chunk.map(async (request) => submitJob(engine, await draft(request)));
+    // Lambda would freeze the writes that are still under way when an error ends the invocation.
+    await Promise.allSettled(submissions);
+    await finish(await Promise.all(submissions));
+  }
+
+  async function submitInOrder(members: readonly CheckedRequest[]): Promise<void> {
+    for (const chunk of splitIntoChunks(members, jobsPerTransaction))
+      await finish(await submitJobs(engine, await Promise.all(chunk.map(draft))));
+  }
+
+  const lines = groupByFirstLine(requests, engine.clock.now());
+  const loners = lines.filter(({ length }) => length === 1).flat();
+  await forEachConcurrently(splitIntoChunks(loners, jobsPerSend), concurrency, submitSideBySide);
+  const shared = lines.filter(({ length }) => length > 1);
+  await forEachConcurrently(shared, concurrency, submitInOrder);
+  return created;
+}
+
+/** A job that needs no line gets a list of its own. */
+function groupByFirstLine(requests: readonly CheckedRequest[], now: number): CheckedRequest[][] {
+  const lines = new Map<string, CheckedRequest[]>();
+  for (const request of requests) {
+    const line = findFirstLine(request, now) ?? request.id;
+    if (!lines.get(line)?.push(request)) lines.set(line, [request]);
+  }
+  return [...lines.values()];
+}
