@@ -1,18 +1,12 @@
 import { resolveRetryPolicy } from '../batch/retries/retry-policy.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
-import type { Json } from '../core/values/json.ts';
 import type { Schema } from '../core/values/schema.ts';
-import type { Jsonable } from '../core/values/values.ts';
 import { createClient } from './client/client.ts';
-import type { Job, JobDefinition } from './define-job.ts';
 import { type Contract, checkContract, checkNotifications } from './definition/check-settings.ts';
-import {
-  type GroupSettings,
-  type LimitSettings,
-  resolveGroup,
-  resolveLimit,
-} from './definition/line-settings.ts';
-import type { NotificationSchemas } from './definition/steps-api.ts';
+import type { JobDefinition } from './definition/job-definition.ts';
+import type { JobContract } from './definition/job-settings.ts';
+import { resolveGroup, resolveLimit } from './definition/line-settings.ts';
+import type { Job } from './job.ts';
 import { submitter } from './submit/submission-writes.ts';
 
 /**
@@ -51,34 +45,6 @@ export function declareJob<
 ): JobDeclaration<Name, In, Out, Output, Notifications> {
   const declaration = createDeclaration(checkContract(contract));
   return declaration as unknown as JobDeclaration<Name, In, Out, Output, Notifications>;
-}
-
-/** What a caller must know of a job. `In` is the submitted JSON, and `Out` is what the schema makes of it. */
-export interface JobContract<Name extends string, In, Out, Notifications> {
-  /** 1 to 64 letters, digits and dashes. The types of the job's events start with it, as in `export.succeeded`. */
-  readonly name: Name;
-  /** The schema of the input. The submitted JSON is checked against it at submission, and again in the worker. */
-  readonly input: Schema<In, Out> &
-    (
-      | ([In] extends [Jsonable<In, undefined>] ? unknown : 'a job input must survive JSON')
-      // In generic code, the compiler never resolves that condition.
-      | Schema<Json, unknown>
-    );
-  /**
-   * Makes the jobs with the same key, such as a customer's id, run one after the other in the order of their
-   * submission. The order is kept across waits, retries and outages. A function is short for `{ key }`.
-   *
-   * @default no order, so that all jobs run in parallel
-   */
-  readonly group?: ((input: NoInfer<Out>) => string) | GroupSettings<NoInfer<Out>>;
-  /** Limits how many jobs run at once, or how fast they start, for example for each customer. @default none */
-  readonly limit?: LimitSettings<NoInfer<Out>>;
-  /**
-   * The schemas of the data that `jobs.notify` can send and `job.waitFor` returns.
-   *
-   * @default none
-   */
-  readonly notifications?: Notifications & NotificationSchemas;
 }
 
 /** The result of {@link declareJob}. Callers and `uses` take it like a defined job, but the config doesn't. */

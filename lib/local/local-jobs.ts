@@ -1,9 +1,10 @@
 import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { Clock } from '../core/ports/clock.ts';
-import { createJobs, type JobClient } from '../jobs/client/client.ts';
-import type { Job } from '../jobs/define-job.ts';
+import { createJobs } from '../jobs/client/client.ts';
+import type { JobClient } from '../jobs/definition/client-api.ts';
 import { getDefinition } from '../jobs/definition/job-definition.ts';
+import type { Job } from '../jobs/job.ts';
 import type { LocalParts } from './assemble.ts';
 import { findCallingSandbox } from './time/test-clock.ts';
 import type { TimeDriver } from './time/time-driver.ts';

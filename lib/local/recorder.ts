@@ -5,7 +5,7 @@ import type { OutgoingMessage, SendResult } from '../core/ports/sender.ts';
 import type { CommitResult, Row, Store, Write } from '../core/ports/store.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
-import type { Attempt } from '../jobs/define-job.ts';
+import type { Attempt } from '../jobs/definition/attempt-api.ts';
 import type { StepContext, Steps } from '../jobs/definition/steps-api.ts';
 import type { MemoryStore } from './dynamodb/memory-store.ts';
 import type { CommitHooks } from './dynamodb/open-transaction.ts';

@@ -7,7 +7,7 @@ import { targets } from '../core/resources/resources.ts';
 import { escapeControlCharacters } from '../core/values/control-characters.ts';
 import { toWellFormed } from '../core/values/json.ts';
 import { readDeployedJobs } from '../jobs/definition/deployed-jobs.ts';
-import { createEngine } from '../jobs/engine/early-send.ts';
+import { createEngine } from '../jobs/engine/create-engine.ts';
 import type { Engine } from '../jobs/engine/engine.ts';
 import { Publisher } from '../jobs/outbox/publisher.ts';
 import { applyJobRow } from './job-calls.ts';

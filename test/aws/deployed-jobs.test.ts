@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { days } from '../../lib/index.ts';
-import { encodeChunks } from '../../lib/jobs/candidates.ts';
+import { encodeChunks } from '../../lib/jobs/engine/chunks.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -4,6 +4,7 @@ import type { Row, Write } from '../../lib/core/ports/store.ts';
 import { durations } from '../../lib/core/resources/resources.ts';
 import { hours, seconds } from '../../lib/core/time.ts';
 import { permanent } from '../../lib/index.ts';
+import type { Ending } from '../../lib/jobs/attempt/ending.ts';
 import { buildRenewalWrite } from '../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
 import {
@@ -13,7 +14,6 @@ import {
 import type { Decision } from '../../lib/jobs/engine/engine.ts';
 import { buildMark, buildPostponement, buildTransition } from '../../lib/jobs/engine/job-writes.ts';
 import { buildClaimWrite } from '../../lib/jobs/handler/claim.ts';
-import type { Ending } from '../../lib/jobs/handler/end-attempt.ts';
 import { buildEnding } from '../../lib/jobs/handler/ending-write.ts';
 import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
 import { type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/row/job-row.ts';

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { CommitResult, Row, Write } from '../../lib/core/ports/store.ts';
 import { hours, seconds } from '../../lib/core/time.ts';
 import { transient } from '../../lib/index.ts';
+import type { Ending } from '../../lib/jobs/attempt/ending.ts';
 import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
 import {
   decideOperatorAction,
@@ -10,7 +11,7 @@ import {
 import { buildTransition } from '../../lib/jobs/engine/job-writes.ts';
 import { interpretCommit } from '../../lib/jobs/fencing.ts';
 import { claimJob } from '../../lib/jobs/handler/claim.ts';
-import { applyCancelRequest, type Ending } from '../../lib/jobs/handler/end-attempt.ts';
+import { applyCancelRequest } from '../../lib/jobs/handler/end-attempt.ts';
 import { buildEnding } from '../../lib/jobs/handler/ending-write.ts';
 import {
   createJobId,

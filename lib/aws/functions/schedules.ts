@@ -1,4 +1,4 @@
-import type { Job } from '../../jobs/define-job.ts';
+import type { Job } from '../../jobs/job.ts';
 import { scheduleHandler } from '../../jobs/schedules/schedule-handler.ts';
 import { onAws } from '../on-aws.ts';
 

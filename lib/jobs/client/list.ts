@@ -12,27 +12,13 @@ import {
   tables,
 } from '../../core/resources/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
+import type { JobFilter } from '../definition/client-api.ts';
 import { formatLine } from '../definition/line-settings.ts';
 import { type DuePartition, listDueKeys } from '../engine/due.ts';
 import { formatListKey } from '../engine/job-writes.ts';
 import { parseJobRowOrReport } from '../engine/malformed-rows.ts';
 import { listFailedKeys } from '../row/errors.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
-
-/** Selects the jobs of `jobs.list`. */
-export interface JobFilter {
-  /** An erased job keeps its status, but `failed` finds it only together with `group`. @default all */
-  readonly status?:
-    | 'queued'
-    | 'running'
-    | 'waiting'
-    | 'succeeded'
-    | 'failed'
-    | 'cancelled'
-    | undefined;
-  /** The key of a group, as the job's `group` returns it. @default all */
-  readonly group?: string | undefined;
-}
 
 /** The name of a job, and that of its group if it has one. */
 interface JobNames {

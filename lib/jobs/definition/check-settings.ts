@@ -8,8 +8,8 @@ import { durations } from '../../core/resources/resources.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import type { Duration } from '../../core/time.ts';
 import { isSchema, type Schema } from '../../core/values/schema.ts';
-import type { JobContract } from '../declare-job.ts';
-import type { CodeSettings, JobDefinition } from '../define-job.ts';
+import type { JobDefinition } from './job-definition.ts';
+import type { CodeSettings, JobContract } from './job-settings.ts';
 import type { ScheduleSettings } from './schedule-settings.ts';
 import type { NotificationSchemas } from './steps-api.ts';
 

@@ -1,8 +1,8 @@
 import type { Cursor } from '../../core/cursor.ts';
-import type { JobView } from '../client/job-view.ts';
-import type { Job, JobRequest } from '../define-job.ts';
+import type { Job, JobRequest } from '../job.ts';
 import type { InUses } from '../tables/uses.ts';
 import type { InputOf } from '../tables/writes.ts';
+import type { JobView } from './job-view.ts';
 
 /**
  * The steps that start other jobs. Each creates its jobs once, however often `run` starts again. List the other

@@ -3,7 +3,8 @@
 import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import type { Backend, DeployedJob, DeployedJobs } from '../../core/ports/backend.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
-import type { Job, JobDefinition } from '../define-job.ts';
+import type { Job } from '../job.ts';
+import type { JobDefinition } from './job-definition.ts';
 import { getDefinition } from './job-definition.ts';
 
 /**

@@ -1,6 +1,14 @@
+import type { RetryPolicy } from '../../batch/retries/retry-policy.ts';
 import { fatal } from '../../core/failures/failure.ts';
-import type { Job, JobDefinition } from '../define-job.ts';
-import type { Permissions } from '../tables/uses.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Duration } from '../../core/time.ts';
+import type { Schema } from '../../core/values/schema.ts';
+import type { Job } from '../job.ts';
+import type { Permissions, Usable } from '../tables/uses.ts';
+import type { Attempt } from './attempt-api.ts';
+import type { JobClient } from './client-api.ts';
+import type { Group, Limit } from './line-settings.ts';
+import type { ScheduleSettings } from './schedule-settings.ts';
 
 /** @throws Failure `job-not-defined` unless `defineJob` or `declareJob` created the job */
 export function getDefinition(job: Job): JobDefinition {
@@ -16,4 +24,29 @@ export function getDefinition(job: Job): JobDefinition {
 /** A job may use what its `uses` lists, and itself. */
 export function getPermissions(job: JobDefinition): Permissions {
   return { owner: `job "${job.name}"`, uses: [job, ...job.uses] };
+}
+
+/** A job with the settings that its public type hides. A declaration has their defaults, and no `run`. */
+export type JobDefinition = Job & {
+  readonly retry: RetryPolicy;
+  readonly input: Schema<unknown, unknown>;
+  readonly output: Schema<unknown, unknown> | undefined;
+  readonly group: Group | undefined;
+  readonly limit: Limit | undefined;
+  readonly uses: readonly Usable[];
+  readonly sharedQueue: string | undefined;
+  readonly retention: Duration | undefined;
+  readonly schedules: Readonly<Record<string, ScheduleSettings<unknown>>>;
+  readonly codeVersion: number;
+  readonly notifications: ReadonlyMap<string, Schema<unknown, unknown>>;
+  readonly run: (job: Attempt<unknown>) => Promise<unknown>;
+  readonly '~createClient': (backend: Backend, permissions: Permissions) => JobClient;
+};
+
+/** Returns a copy of a job whose `run` is called inside `wrapper`. The local environment injects faults this way. */
+export function wrapRun(
+  job: JobDefinition,
+  wrapper: (attempt: Attempt<unknown>, run: JobDefinition['run']) => Promise<unknown>,
+): Job {
+  return Object.freeze({ ...job, run: (attempt: Attempt<unknown>) => wrapper(attempt, job.run) });
 }

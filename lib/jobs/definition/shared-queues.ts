@@ -1,6 +1,6 @@
 import { settingFailure } from '../../core/failures/failure.ts';
 import { isName } from '../../core/ids.ts';
-import type { Job } from '../define-job.ts';
+import type { Job } from '../job.ts';
 import { getDefinition } from './job-definition.ts';
 
 /** A job's queue is named after the job, unless it is shared. */

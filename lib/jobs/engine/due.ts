@@ -30,9 +30,9 @@ import {
 } from '../../core/time.ts';
 import { listNeededKeys } from '../candidates.ts';
 import { jobDurations } from '../constants.ts';
+import type { ChangedFields } from '../row/job-row.ts';
 import { awaitsOperator, getShard, hasEnded, type JobRow, type JobState } from '../row/job-row.ts';
 import { listAwaitedChildren } from '../row/records.ts';
-import type { ChangedFields } from '../transitions.ts';
 
 /** The timer first looks at a queued job after this time, in case its command was lost. */
 const commandGrace = minutes(3);

@@ -1,11 +1,10 @@
 import { isFailure } from '../../core/failures/failure.ts';
 import { redactMessage } from '../../core/failures/failure-text.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
-import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
+import type { Backend } from '../../core/ports/backend.ts';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, milliseconds, minutes } from '../../core/time.ts';
-import type { Engine } from './engine.ts';
 import { batchSends, failAll, type Send } from './send-batches.ts';
 
 /** The relay has usually sent the message within this time, so a longer wait would only hold up the caller. */
@@ -15,13 +14,6 @@ const timeoutReason = `the send took over ${timeout} ms. After a cold start with
 
 /** After a failure, a target is left to the relay for this long, so that not every submission waits and warns. */
 const pause = minutes(1);
-
-/** Creates the engine of a caller or a worker. Keep it for the life of the process, since it remembers failed targets. */
-export function createEngine(backend: Backend, deployed: DeployedJobs = {}): Engine {
-  const { store, clock, random } = backend;
-  const send = createEarlySend(backend);
-  return { store, clock, random, observe: ignoreObserverErrors(backend.observe), deployed, send };
-}
 
 export function createEarlySend(backend: Backend): Send {
   const sender = new EarlySender(backend);

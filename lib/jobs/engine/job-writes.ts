@@ -5,9 +5,10 @@ import { countJsonBytes, type Json } from '../../core/values/json.ts';
 import { jobSizes } from '../constants.ts';
 import { rowIsAbsent, unchangedConditions } from '../fencing.ts';
 import type { EntryKey } from '../row/entry-keys.ts';
+import type { ChangedFields } from '../row/job-row.ts';
 import { getShard, type JobRow, type JobState, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { createEventId, packEvent, packFields } from '../row/row-format.ts';
-import type { Change, ChangedFields, NewEvent } from '../transitions.ts';
+import type { Change, NewEvent } from '../transitions.ts';
 import { type FollowUpFacts, findDueAfterChange, findDueAfterFollowUp } from './due.ts';
 
 /** A change that is ready to be committed. */

@@ -3,7 +3,6 @@ import { describeMessage } from '../../batch/telemetry.ts';
 import { classifyError } from '../../core/failures/classify-error.ts';
 import { classifyOwnError } from '../../core/failures/classify-own-error.ts';
 import type { Failure } from '../../core/failures/failure.ts';
-import { restoreFailure } from '../../core/failures/failure-text.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type {
@@ -12,11 +11,9 @@ import type {
   TelemetryEvent,
   TelemetryEvents,
 } from '../../core/telemetry/telemetry-event.ts';
-import { type Duration, elapsed, type Instant } from '../../core/time.ts';
-import type { Ending } from '../handler/end-attempt.ts';
-import type { JobRow, RunningJob } from '../row/job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
 
-type Reporter = Pick<Backend, 'clock' | 'observe'>;
+export type Reporter = Pick<Backend, 'clock' | 'observe'>;
 
 /** An event that has these fields, without them and without its time. */
 type EventAbout<Fields, Event = TelemetryEvent> = Event extends Fields
@@ -42,35 +39,6 @@ export function emitSubmission({ observe }: Pick<Backend, 'observe'>, job: JobRo
   observe({ ...getJobFields(job), at: job.submittedAt, kind: 'job-submitted' });
 }
 
-export function emitEnding({ clock, observe }: Reporter, job: JobRow, ending: Ending): void {
-  const fields = { ...getJobFields(job), at: clock.now() };
-  if (ending.kind === 'retry' && ['failure', 'outage'].includes(ending.cause)) {
-    const failingFor = measureFailing(job, fields.at);
-    observe({ ...fields, kind: 'attempt-failed', failure: ending.failure, failingFor });
-  }
-  if (ending.kind === 'failed') observe({ ...fields, kind: 'job-failed', failure: ending.failure });
-  else if (ending.kind === 'waiting' || ending.kind === 'retry') {
-    const reason = ending.kind === 'retry' ? 'retry' : ending.reason;
-    observe({ ...fields, kind: 'job-waiting', reason, wakeAt: job.wakeAt });
-  } else observe({ ...fields, kind: `job-${ending.kind}` });
-}
-
-/** Reports a crash, and also the job's end if the crash has ended it. */
-export function emitCrash(reporter: Reporter, crashed: RunningJob, job: JobRow): void {
-  const at = reporter.clock.now();
-  const leaseExpiredFor = elapsed(crashed.leaseUntil, at);
-  const failingFor = measureFailing(job, at);
-  reporter.observe({ ...getJobFields(job), at, kind: 'job-crashed', leaseExpiredFor, failingFor });
-  if (job.status === 'cancelled') emitEnding(reporter, job, { kind: 'cancelled' });
-  if (job.status !== 'failed') return;
-  emitEnding(reporter, job, { kind: 'failed', failure: restoreFailure(job.failure) });
-}
-
-/** Returns `undefined` if the job is not retried, because it has ended. */
-function measureFailing({ status, errorAt }: JobRow, now: Instant): Duration | undefined {
-  return status === 'waiting' ? elapsed(errorAt ?? now, now) : undefined;
-}
-
 export function emitStuckJob(reporter: Reporter, job: JobRow): void {
   emitForJob(reporter, job, { kind: 'job-overdue' });
 }
@@ -93,7 +61,7 @@ export function emitDeferredCommand(
   emitForCommand(reporter, message, { kind: 'job-message-deferred', reason });
 }
 
-function getJobFields(row: JobRow): Readonly<JobFields> {
+export function getJobFields(row: JobRow): Readonly<JobFields> {
   const { id: job, key, groupId, generation, version, attemptId } = row;
   return { job, key, groupId, generation, version, attemptId };
 }

@@ -1,7 +1,9 @@
 import { copyArgument } from '../../core/values/copy-argument.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
-import { createClient, type JobClient } from '../client/client.ts';
-import type { Attempt, JobDefinition } from '../define-job.ts';
+import { createClient } from '../client/client.ts';
+import type { Attempt } from '../definition/attempt-api.ts';
+import type { JobClient } from '../definition/client-api.ts';
+import type { JobDefinition } from '../definition/job-definition.ts';
 import { getPermissions } from '../definition/job-definition.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { StepRunner } from '../steps/step-runner.ts';

@@ -4,7 +4,7 @@ import { getRemainingTime, type MessageContext } from '../../core/invocation/han
 import type { Backend } from '../../core/ports/backend.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { add, addDuration, type Instant, milliseconds } from '../../core/time.ts';
-import type { JobDefinition } from '../define-job.ts';
+import type { JobDefinition } from '../definition/job-definition.ts';
 
 /** A worker's request to own a job. */
 export interface ClaimRequest {

@@ -2,53 +2,18 @@ import type { RetryPolicy } from '../../batch/retries/retry-policy.ts';
 import { assertNever } from '../../core/assert-never.ts';
 import { findOwnFailure } from '../../core/failures/classify-own-error.ts';
 import { type Failure, transient } from '../../core/failures/failure.ts';
-import type { ObjectInfo } from '../../core/ports/bucket.ts';
 import { commitWithRetry } from '../../core/ports/commit.ts';
 import type { Write } from '../../core/ports/store.ts';
-import type { Json } from '../../core/values/json.ts';
 import type { AttemptAction, AttemptState } from '../attempt/attempt.ts';
 import { decideAfterFailure, decideByError } from '../attempt/decide-ending.ts';
+import type { Ending } from '../attempt/ending.ts';
 import { interpretCommit, type Superseded, type WriteResult } from '../fencing.ts';
-import type { JobLimit, JobRow, RunningJob } from '../row/job-row.ts';
+import type { JobRow, RunningJob } from '../row/job-row.ts';
 import { findRecord } from '../row/records.ts';
-import type { WaitingEnding } from '../steps/waits/waits.ts';
 import { commitWithSubmissions } from '../submit/commit-submissions.ts';
-import { describeRefusal, type PreparedWrite } from '../submit/prepare-writes.ts';
+import { describeRefusal } from '../submit/prepare-writes.ts';
 import { buildEnding } from './ending-write.ts';
 import { chooseRetryDelay } from './retry-delay.ts';
-
-/** How an attempt ends. Except for `retry`, the kind is the job's new status. */
-export type Ending =
-  | {
-      readonly kind: 'succeeded';
-      readonly data: Json | undefined;
-      readonly result?: ObjectInfo | undefined;
-      /** The user's own writes, which are committed together with the job. */
-      readonly writes: readonly PreparedWrite[];
-    }
-  | { readonly kind: 'failed'; readonly failure: Failure }
-  | { readonly kind: 'cancelled' }
-  | RetryEnding
-  | WaitingEnding;
-
-/** The job runs again after a delay. */
-export interface RetryEnding {
-  readonly kind: 'retry';
-  /**
-   * - `failure`: `run` threw an error or ran too long. It counts towards `retry.maxAttempts`.
-   * - `interruption`: `run` had to stop, but has not failed. Its worker shuts down, or it ran out of time after a late
-   *   start or after making progress.
-   * - `request`: `run` returned `retryLater(…)`, a notification arrived just before the job began to wait, or the
-   *   job has to join a `limit` first.
-   * - `outage`: AWS or another system is down, or our own requests have used up the attempt's time.
-   */
-  readonly cause: 'failure' | 'interruption' | 'request' | 'outage';
-  readonly failure: Failure;
-  /** Steps that have run out of time too often. The next attempt throws `failure` for them. */
-  readonly givenUpSteps?: readonly string[];
-  /** The limit that a deployment has added since the job was submitted. */
-  readonly limit?: JobLimit | undefined;
-}
 
 type EndResult =
   /** The ending is saved. After a cancel request or a notification it may differ from the one that was decided. */

@@ -17,20 +17,17 @@ import { assertRules, jobLimitRules } from '../../core/resources/queue-limits.ts
 import { durations } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { add, addDuration, elapsed, min, seconds } from '../../core/time.ts';
+import { emitEnding } from '../attempt/telemetry.ts';
 import { jobLimits } from '../constants.ts';
-import type { Job, JobDefinition } from '../define-job.ts';
 import { describeJobs } from '../definition/deployed-jobs.ts';
+import type { JobDefinition } from '../definition/job-definition.ts';
 import { getDefinition } from '../definition/job-definition.ts';
-import { createEngine } from '../engine/early-send.ts';
+import { createEngine } from '../engine/create-engine.ts';
 import type { Engine } from '../engine/engine.ts';
 import { buildTransition, extendChange } from '../engine/job-writes.ts';
 import { reportMalformedRow } from '../engine/malformed-rows.ts';
-import {
-  emitDeferredCommand,
-  emitEnding,
-  emitForCommand,
-  emitForJob,
-} from '../engine/telemetry.ts';
+import { emitDeferredCommand, emitForCommand, emitForJob } from '../engine/telemetry.ts';
+import type { Job } from '../job.ts';
 import { endCrashedAttempt } from '../outbox/crash.ts';
 import { recordFailure } from '../row/errors.ts';
 import type { JobRow, RunningJob } from '../row/job-row.ts';

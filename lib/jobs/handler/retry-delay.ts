@@ -15,8 +15,8 @@ import {
   seconds,
   zero,
 } from '../../core/time.ts';
+import type { RetryEnding } from '../attempt/ending.ts';
 import type { JobRow } from '../row/job-row.ts';
-import type { RetryEnding } from './end-attempt.ts';
 
 /** A `Retry-After` header comes from another system, which must not be able to delay a job for years. */
 const longestDelay = days(366);

@@ -4,7 +4,7 @@ import type { Bucket } from '../../core/ports/bucket.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { type ChangeResult, changeJob } from '../client/operator-actions.ts';
-import { createEngine } from '../engine/early-send.ts';
+import { createEngine } from '../engine/create-engine.ts';
 import { type Engine, tryWrites } from '../engine/engine.ts';
 import { historyKey } from '../engine/history.ts';
 import { buildUpdate } from '../engine/job-writes.ts';

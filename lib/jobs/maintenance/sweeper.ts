@@ -21,9 +21,9 @@ import {
   reportMalformedRow,
 } from '../engine/malformed-rows.ts';
 import { findUploadedInput, inputPrefix, isInputOf } from '../engine/stored-input.ts';
+import type { ChangedFields } from '../row/job-row.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { getIncarnationPrefix } from '../row/row-format.ts';
-import type { ChangedFields } from '../transitions.ts';
 import { expireJob } from './retention.ts';
 
 /** What one run of the sweeper did. */

@@ -11,10 +11,11 @@ import { jobDurations } from '../constants.ts';
 import { listDueKeys } from '../engine/due.ts';
 import { readWellFormedJob } from '../engine/malformed-rows.ts';
 import { reportFailedTimerWork } from '../engine/telemetry.ts';
+import type { FollowUpRun } from '../lines/follow-up-run.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import type { EntryKey } from '../row/entry-keys.ts';
 import { parseJobId } from '../row/job-row.ts';
-import { type FollowUpRun, followUp } from './follow-up.ts';
+import { followUp } from './follow-up.ts';
 
 /** Leaves most sockets to the jobs that are due. */
 const concurrency = 8;

@@ -23,9 +23,10 @@ import { parseJobRowOrReport } from '../engine/malformed-rows.ts';
 import type { WakeUp } from '../engine/messages.ts';
 import type { Send } from '../engine/send-batches.ts';
 import { emitStuckJob, reportFailedFollowUp, reportFailedTimerWork } from '../engine/telemetry.ts';
+import type { FollowUpRun } from '../lines/follow-up-run.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
-import { type FollowUpRun, followUp } from './follow-up.ts';
+import { followUp } from './follow-up.ts';
 
 /** The 8 shards of a busy partition stay within the 50 sockets of an AWS SDK client. */
 const concurrencyPerShard = 6;

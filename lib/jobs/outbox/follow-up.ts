@@ -29,8 +29,8 @@ import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from '../engine/en
 import { buildMark, buildTransition, extendChange } from '../engine/job-writes.ts';
 import { emitStuckJob, reportFailedFollowUp } from '../engine/telemetry.ts';
 import { noteStart, releaseSlots } from '../lines/advance-line.ts';
+import type { FollowUpRun } from '../lines/follow-up-run.ts';
 import { findCurrentLimit, getLine } from '../lines/line.ts';
-import type { SharedFills } from '../lines/shared-fills.ts';
 import {
   findGivenUpTurn,
   getLeaseCutoff,
@@ -42,14 +42,6 @@ import {
 import { type Change, wake } from '../transitions.ts';
 import { endCrashedAttempt } from './crash.ts';
 import { type Publication, publishEvents, reportUnpublished } from './publish-events.ts';
-
-/** One invocation of the relay or the timer. */
-export interface FollowUpRun extends Engine {
-  readonly caller: 'relay' | 'timer';
-  readonly fills: SharedFills;
-  /** Work that can be long, such as cancelling many children, stops when this is false. */
-  hasTimeLeft(): boolean;
-}
 
 /**
  * Does all that a job's row asks for, and marks the row. It is safe at any time, and twice at once. It reports its

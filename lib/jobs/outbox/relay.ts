@@ -20,9 +20,10 @@ import type { Engine } from '../engine/engine.ts';
 import { parseJobRowOrReport } from '../engine/malformed-rows.ts';
 import type { Send } from '../engine/send-batches.ts';
 import { reportFailedFollowUp } from '../engine/telemetry.ts';
+import type { FollowUpRun } from '../lines/follow-up-run.ts';
 import { SharedFills } from '../lines/shared-fills.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
-import { type FollowUpRun, followUp } from './follow-up.ts';
+import { followUp } from './follow-up.ts';
 import { prepareEngine } from './prepare-engine.ts';
 
 /** The later records of the shard are waiting, so long work such as cancelling many children goes on in a wake-up. */

@@ -11,12 +11,13 @@ import { hasLeftovers, isDueForCheck } from '../engine/due.ts';
 import { readWellFormedJob } from '../engine/malformed-rows.ts';
 import { parseWakeUp, type WakeUp } from '../engine/messages.ts';
 import { reportFailedFollowUp } from '../engine/telemetry.ts';
+import type { FollowUpRun } from '../lines/follow-up-run.ts';
 import { SharedFills } from '../lines/shared-fills.ts';
 import type { JobRow } from '../row/job-row.ts';
 import { forgetRemovedSchedules } from '../schedules/schedule-rows.ts';
 import { auditWaitingJobs, isTimeForAudit, reportBlockedGroups } from './audit.ts';
 import { followUpDueJobs } from './due-jobs.ts';
-import { type FollowUpRun, followUp } from './follow-up.ts';
+import { followUp } from './follow-up.ts';
 import { prepareEngine } from './prepare-engine.ts';
 
 /** The timer starts no new work this close to its deadline. Its next run goes on. */

@@ -14,7 +14,7 @@ import { identifyError } from '../../core/failures/error-ids.ts';
 import type { FailureText } from '../../core/failures/failure-text.ts';
 import { shards } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import type { ChangedFields } from '../transitions.ts';
+import type { ChangedFields } from './job-row.ts';
 import { getShard, type JobFields } from './job-row.ts';
 
 export type ErrorPartition = 'retrying' | 'failed' | 'expected';

@@ -6,7 +6,6 @@ import type { FailureText } from '../../core/failures/failure-text.ts';
 import type { ObjectInfo } from '../../core/ports/bucket.ts';
 import type { Condition } from '../../core/ports/store.ts';
 import type { Instant } from '../../core/time.ts';
-import { type ChangedFields, noFailures } from '../transitions.ts';
 import type { JobRow } from './job-row.ts';
 
 /** A saved step. It has `json`, `uploadedBy` or `failure`, unless its function returned nothing. */
@@ -106,11 +105,6 @@ export function listRecords<Kind extends keyof Records>(
 /** Returns the keys of the steps whose children report to this job. */
 export function listAwaitedChildren(job: JobRow): readonly string[] {
   return listRecords(job, 'children').flatMap(([step, { isAwaited }]) => (isAwaited ? step : []));
-}
-
-/** A job that saves a step or a wait has made progress, so its limits count from zero again. */
-export function describeSave(records: RecordFields): ChangedFields {
-  return { ...records, ...noFailures };
 }
 
 /** No notification has arrived since this row was read. */

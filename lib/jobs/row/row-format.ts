@@ -10,8 +10,7 @@ import type { StoredEvent } from '../../core/cloud-event.ts';
 import type { ObjectInfo } from '../../core/ports/bucket.ts';
 import type { Row } from '../../core/ports/store.ts';
 import { tryParseJson } from '../../core/values/json.ts';
-import type { ChangedFields } from '../transitions.ts';
-import type { JobRow } from './job-row.ts';
+import type { ChangedFields, JobRow } from './job-row.ts';
 
 export const eventNames = ['succeeded', 'failed', 'cancelled'] as const;
 

@@ -4,9 +4,9 @@ import { LambdaInvocationScope } from '../../core/invocation/handler-context.ts'
 import type { Backend } from '../../core/ports/backend.ts';
 import { addDuration, type Duration } from '../../core/time.ts';
 import { jobDurations } from '../constants.ts';
-import type { Job } from '../define-job.ts';
 import { describeJobs } from '../definition/deployed-jobs.ts';
-import { createEngine } from '../engine/early-send.ts';
+import { createEngine } from '../engine/create-engine.ts';
+import type { Job } from '../job.ts';
 import { listSchedules } from './schedule.ts';
 import { type ScheduleRun, submitTicks } from './submit-ticks.ts';
 

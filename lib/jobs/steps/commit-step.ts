@@ -11,11 +11,11 @@ import type { CommitResult, Write } from '../../core/ports/store.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { interpretRow, sameOwnerConditions, versionIs } from '../fencing.ts';
-import type { RunningJob } from '../row/job-row.ts';
-import { describeSave, findRecord, recordField, type StepRecord } from '../row/records.ts';
+import type { ChangedFields, RunningJob } from '../row/job-row.ts';
+import { findRecord, recordField, type StepRecord } from '../row/records.ts';
 import { commitWithSubmissions } from '../submit/commit-submissions.ts';
 import { describeRefusal, type PreparedWrite } from '../submit/prepare-writes.ts';
-import type { ChangedFields } from '../transitions.ts';
+import { describeSave } from './save-write.ts';
 
 /** The step of a `job.commit`, with its writes. */
 export interface Commit {

@@ -1,8 +1,9 @@
 import type { Write } from '../../core/ports/store.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { sameOwnerConditions } from '../fencing.ts';
-import type { RunningJob } from '../row/job-row.ts';
-import { describeSave, type RecordFields } from '../row/records.ts';
+import type { ChangedFields, RunningJob } from '../row/job-row.ts';
+import type { RecordFields } from '../row/records.ts';
+import { noFailures } from '../transitions.ts';
 
 /**
  * Builds the write that saves steps or the outcome of a wait. Sending it twice changes nothing.
@@ -11,4 +12,9 @@ import { describeSave, type RecordFields } from '../row/records.ts';
  */
 export function buildSaveWrite(job: RunningJob, records: RecordFields): Write {
   return buildUpdate(job, describeSave(records), sameOwnerConditions(job));
+}
+
+/** A job that saves a step or a wait has made progress, so its limits count from zero again. */
+export function describeSave(records: RecordFields): ChangedFields {
+  return { ...records, ...noFailures };
 }

@@ -5,7 +5,7 @@ import { systemClock } from '../../core/invocation/system-clock.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { addDuration, type Duration, elapsed, minutes, seconds, zero } from '../../core/time.ts';
 import { jobDurations } from '../../jobs/constants.ts';
-import type { Job } from '../../jobs/define-job.ts';
+import type { Job } from '../../jobs/job.ts';
 import { sweepHandler } from '../../jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../../jobs/outbox/relay.ts';
 import { timerHandler } from '../../jobs/outbox/timer-handler.ts';

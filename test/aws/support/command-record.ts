@@ -1,7 +1,7 @@
 import type { JobId } from '../../../lib/core/ids.ts';
 import type { SendResult } from '../../../lib/core/ports/sender.ts';
 import type { Backend, JobView } from '../../../lib/index.ts';
-import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { createCommand } from '../../../lib/jobs/engine/messages.ts';
 import { SharedFills } from '../../../lib/jobs/lines/shared-fills.ts';
 import { followUp } from '../../../lib/jobs/outbox/follow-up.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { JobAnswer } from '../../../lib/batch/answers.ts';
 import type { Bucket } from '../../../lib/core/ports/bucket.ts';
 import { type Attempt, createJobs, defineJob, seconds } from '../../../lib/index.ts';
-import { encodeChunks } from '../../../lib/jobs/candidates.ts';
+import { encodeChunks } from '../../../lib/jobs/engine/chunks.ts';
 import { MemoryBucket } from '../../../lib/local/memory-bucket.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { advanceClock, deliverLastCommand, endWait, listKeys } from '../helpers.ts';

@@ -10,7 +10,7 @@ import {
   seconds,
   transient,
 } from '../../../lib/index.ts';
-import { encodeChunks } from '../../../lib/jobs/candidates.ts';
+import { encodeChunks } from '../../../lib/jobs/engine/chunks.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {

@@ -5,7 +5,7 @@ import { milliseconds } from '../../../lib/core/time.ts';
 import { countRowBytes } from '../../../lib/core/values/dynamodb-json.ts';
 import { defineJob } from '../../../lib/index.ts';
 import { getDefinition } from '../../../lib/jobs/definition/job-definition.ts';
-import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { checkRequest } from '../../../lib/jobs/submit/job-request.ts';
 import { createDraft, submitJob } from '../../../lib/jobs/submit/submit.ts';
 import { createTestBackend } from '../../support/backend.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hours } from '../../../lib/index.ts';
-import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { notifyJob } from '../../../lib/jobs/steps/waits/notifications.ts';
 import { advanceUntilSettled, runRelay } from '../../support/count-job.ts';

@@ -2,17 +2,14 @@ import { fatal } from '../../../lib/core/failures/failure.ts';
 import type { CommitResult, Row, Write } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { hours, type Instant, minutes, permanent } from '../../../lib/index.ts';
+import { type Ending, endingLeavesOrphans } from '../../../lib/jobs/attempt/ending.ts';
 import { buildRenewalWrite, interpretRenewal } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
-import { candidateKey, endingLeavesOrphans, listNeededKeys } from '../../../lib/jobs/candidates.ts';
+import { candidateKey, listNeededKeys } from '../../../lib/jobs/candidates.ts';
 import { interpretCommit, type WriteResult } from '../../../lib/jobs/fencing.ts';
 import { buildClaimWrite, type ClaimResult, decideClaim } from '../../../lib/jobs/handler/claim.ts';
 import type { ClaimRequest } from '../../../lib/jobs/handler/claim-request.ts';
-import {
-  applyCancelRequest,
-  applyNewNotification,
-  type Ending,
-} from '../../../lib/jobs/handler/end-attempt.ts';
+import { applyCancelRequest, applyNewNotification } from '../../../lib/jobs/handler/end-attempt.ts';
 import { buildEnding } from '../../../lib/jobs/handler/ending-write.ts';
 import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
 import { findRecord } from '../../../lib/jobs/row/records.ts';

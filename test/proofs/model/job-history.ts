@@ -2,6 +2,7 @@ import { assertNever } from '../../../lib/core/assert-never.ts';
 import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { type Duration, type Instant, minutes } from '../../../lib/index.ts';
+import type { Ending } from '../../../lib/jobs/attempt/ending.ts';
 import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
 import { candidateKey, isOrphan } from '../../../lib/jobs/candidates.ts';
@@ -14,7 +15,7 @@ import { parseJobRowOrThrow } from '../../../lib/jobs/engine/malformed-rows.ts';
 import { interpretCommit } from '../../../lib/jobs/fencing.ts';
 import { buildClaimWrite, decideClaim } from '../../../lib/jobs/handler/claim.ts';
 import type { ClaimRequest } from '../../../lib/jobs/handler/claim-request.ts';
-import { applyCancelRequest, type Ending } from '../../../lib/jobs/handler/end-attempt.ts';
+import { applyCancelRequest } from '../../../lib/jobs/handler/end-attempt.ts';
 import { buildEnding } from '../../../lib/jobs/handler/ending-write.ts';
 import {
   hasEnded,

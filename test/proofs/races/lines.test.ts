@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Write } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { days, hours } from '../../../lib/index.ts';
-import { createEngine } from '../../../lib/jobs/engine/early-send.ts';
+import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { updateJob } from '../../../lib/jobs/engine/engine.ts';
 import { buildTransition } from '../../../lib/jobs/engine/job-writes.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';

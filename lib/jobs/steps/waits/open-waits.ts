@@ -3,7 +3,7 @@ import { type Failure, fatal } from '../../../core/failures/failure.ts';
 import type { Call } from '../../../core/invocation/call.ts';
 import { elapsed, maxTime, toDate } from '../../../core/time.ts';
 import type { AttemptState } from '../../attempt/attempt.ts';
-import type { JobDefinition } from '../../define-job.ts';
+import type { JobDefinition } from '../../definition/job-definition.ts';
 import { haveAllEnded } from '../../row/batches.ts';
 import { findRecord, recordField, type WaitRecord } from '../../row/records.ts';
 import { resolveWith } from '../call.ts';

@@ -10,13 +10,13 @@ import {
   maxTime,
   seconds,
 } from '../../../core/time.ts';
+import type { WaitingEnding } from '../../attempt/ending.ts';
 import { awaitsOperator, type JobRow, type RunningJob } from '../../row/job-row.ts';
 import {
   findRecord,
   listRecords,
   type NotificationRecord,
   noNewNotification,
-  type RecordFields,
   recordField,
   type WaitRecord,
 } from '../../row/records.ts';
@@ -26,19 +26,6 @@ import { buildSaveWrite } from '../save-write.ts';
 export interface OpenWait {
   readonly name: string;
   readonly record: WaitRecord;
-}
-
-/** The job has nothing to do until one of its waits is over. */
-export interface WaitingEnding {
-  readonly kind: 'waiting';
-  readonly records: RecordFields;
-  readonly reason: 'time' | 'notification' | 'children';
-  /** `undefined` if the job waits only for children. */
-  readonly wakeAt: Instant | undefined;
-  readonly waitsFor: readonly string[];
-  readonly waitsForChildren: readonly string[];
-  /** Of the row in which the waits found no notification. */
-  readonly receivedBytes: number | undefined;
 }
 
 /** A sleep of up to this length keeps its worker, which is cheaper than a wake-up, and exact. */

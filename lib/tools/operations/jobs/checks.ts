@@ -1,6 +1,6 @@
 import { fatal } from '../../../core/failures/failure.ts';
-import type { Job } from '../../../jobs/define-job.ts';
 import { getDefinition } from '../../../jobs/definition/job-definition.ts';
+import type { Job } from '../../../jobs/job.ts';
 import { prepareNotification } from '../../../jobs/steps/waits/notifications.ts';
 import { checkRequest } from '../../../jobs/submit/job-request.ts';
 import type { JobChecks } from '../source.ts';

@@ -5,7 +5,7 @@ import type { Write } from '../../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../../lib/core/time.ts';
 import { hours, type Job, minutes } from '../../../../lib/index.ts';
 import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
-import { createEngine } from '../../../../lib/jobs/engine/early-send.ts';
+import { createEngine } from '../../../../lib/jobs/engine/create-engine.ts';
 import { claimJob } from '../../../../lib/jobs/handler/claim.ts';
 import { eraseJob } from '../../../../lib/jobs/maintenance/erase.ts';
 import { endCrashedAttempt } from '../../../../lib/jobs/outbox/crash.ts';

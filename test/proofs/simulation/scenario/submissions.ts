@@ -1,7 +1,7 @@
 import { addDuration, toDate } from '../../../../lib/core/time.ts';
 import type { Job } from '../../../../lib/index.ts';
 import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
-import { createEngine } from '../../../../lib/jobs/engine/early-send.ts';
+import { createEngine } from '../../../../lib/jobs/engine/create-engine.ts';
 import { createJobId, type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
 import { checkRequest } from '../../../../lib/jobs/submit/job-request.ts';
 import { createDraft, submitJob } from '../../../../lib/jobs/submit/submit.ts';

@@ -3,7 +3,7 @@ import { fatal } from '../../../../core/failures/failure.ts';
 import { parseJobName } from '../../../../core/resources/resources.ts';
 import { applyCorrection, createCorrection } from '../../../../jobs/client/correct-input.ts';
 import { changeJob } from '../../../../jobs/client/operator-actions.ts';
-import { createEngine } from '../../../../jobs/engine/early-send.ts';
+import { createEngine } from '../../../../jobs/engine/create-engine.ts';
 import {
   type Engine,
   type JobCheck,

@@ -2,7 +2,8 @@
 
 import { parseErrorName } from '../../../../core/failures/error-ids.ts';
 import type { TelemetryEvent } from '../../../../core/telemetry/telemetry-event.ts';
-import { type JobFilter, listJobs } from '../../../../jobs/client/list.ts';
+import { listJobs } from '../../../../jobs/client/list.ts';
+import type { JobFilter } from '../../../../jobs/definition/client-api.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
 import { selectJobNames } from '../../catalog.ts';
 import type { JobSource } from '../../source.ts';

@@ -1,0 +1,67 @@
+import { fatal } from '../../core/failures/failure.ts';
+import { ownOutage } from '../../core/failures/own-errors.ts';
+import {
+  isOwnUpload,
+  type ObjectHeaders,
+  type ObjectInfo,
+  type StoredObjectInfo,
+} from '../../core/ports/bucket.ts';
+import type { Bytes } from '../candidates.ts';
+import { encodeChunks } from '../engine/chunks.ts';
+import type { AttemptState } from './attempt.ts';
+
+interface Upload extends ObjectHeaders {
+  /** From {@link candidateKey}. */
+  readonly key: string;
+  readonly data: Bytes | AsyncIterable<Bytes>;
+}
+
+/**
+ * Uploads a candidate, and makes sure that it arrived. If S3 fails, the caller must close the source.
+ *
+ * @throws Failure `file-taken` if the key holds other bytes, `upload-unconfirmed` if S3 does not confirm the
+ * upload
+ */
+export async function uploadCandidate(
+  attempt: Pick<AttemptState, 'backend' | 'job' | 'isOpen' | 'ensureOpen' | 'ensureHeld'>,
+  { key, data, ...headers }: Upload,
+): Promise<ObjectInfo> {
+  const { bucket } = attempt.backend;
+  const { attemptId } = attempt.job;
+  const chunks = encodeChunks(data, () => attempt.ensureHeld());
+  const created = await bucket
+    .create(key, startReading(chunks), { ...headers, uploadId: attemptId, scope: attempt })
+    .finally(() => attempt.ensureOpen());
+  if (created.kind === 'taken')
+    throw fatal(
+      'file-taken',
+      `this attempt has already uploaded another object to ${key}: give each object of a job its own name`,
+      { facts: { key } },
+    );
+  if (created.kind !== 'unconfirmed') return toObjectInfo(created.stored);
+  // The response was lost. If all bytes were sent, the object itself shows whether the upload succeeded.
+  const found = created.sent && (await bucket.head(key));
+  attempt.ensureOpen();
+  if (found && isOwnUpload(found, attemptId, created.sent)) return toObjectInfo(found);
+  throw ownOutage(
+    'upload-unconfirmed',
+    `S3 did not confirm the upload of ${key}, so the job runs again`,
+  );
+}
+
+/**
+ * Asks for the first chunk now, because the bucket may load its SDK before it reads. Until a stream has a reader, it
+ * drops its bytes if it has a `data` listener or its child process exits, and an error in it ends our process.
+ */
+function startReading(chunks: AsyncGenerator<Uint8Array>): AsyncIterable<Uint8Array> {
+  const first = chunks.next();
+  // The bucket gets this error when it reads.
+  first.catch(() => {});
+  const unread = [first];
+  const next = () => unread.pop() ?? chunks.next();
+  return { [Symbol.asyncIterator]: () => ({ next, return: () => chunks.return(undefined) }) };
+}
+
+function toObjectInfo({ key, size, checksum, contentType }: StoredObjectInfo): ObjectInfo {
+  return { key, size, checksum, contentType };
+}
