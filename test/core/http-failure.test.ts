@@ -54,4 +54,35 @@ describe('httpFailure', () => {
     expect(failure.message).toBe('https://partner.example:8443 answered 503');
     expect(JSON.stringify(failure)).not.toContain('secret');
   });
+
+  it('keeps the body private without a detail', () => {
+    const failure = httpFailure(new Response('secret', { status: 422 }));
+
+    expect(failure.message).toBe('the server answered 422');
+    expect(JSON.stringify(failure)).not.toContain('secret');
+  });
+
+  it.each([
+    ['on one line', '{\r\n\t"error": "no IBAN"\n}\n', ': { "error": "no IBAN" }'],
+    ['without control characters', '\u001b[2Jno\u202e\0', ': \\u001b[2Jno\\u202e\\u0000'],
+    ['cut short', '€'.repeat(100_000), `: ${'€'.repeat(164)} …`],
+    ['as JSON if it is no text', JSON.parse('{"field":"iban"}'), ': {"field":"iban"}'],
+    ['only if it has text', ' \n', ''],
+  ])('adds the detail %s', (_, detail, ending) => {
+    const { message } = httpFailure(new Response(null, { status: 422 }), { detail });
+
+    expect(message).toBe(`the server answered 422${ending}`);
+  });
+
+  it.each([402, 422, 429, 500])('treats %i the same with a detail', (status) => {
+    const response = new Response(null, {
+      status,
+      headers: status === 429 ? { 'Retry-After': '9' } : {},
+    });
+    const plain = httpFailure(response);
+
+    expect({ ...httpFailure(response, { detail: 'no' }), message: plain.message }).toEqual({
+      ...plain,
+    });
+  });
 });
