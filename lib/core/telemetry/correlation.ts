@@ -10,11 +10,12 @@ export interface Correlation {
   readonly groupId?: string;
   readonly messageId?: string;
   readonly sequenceNumber?: string | undefined;
-  /** The counted failures of the message, plus one. */
-  readonly attempt?: number | undefined;
+  /** How often SQS has delivered the message. It doesn't count attempts: each attempt of a job has a new message. */
+  readonly receiveCount?: number | undefined;
   readonly job?: string;
   /** The key with which the job was submitted. */
   readonly key?: string;
+  /** The number of the job's attempt, as `lanekeeper jobs show` lists it. */
   readonly generation?: number;
   readonly version?: number;
   readonly attemptId?: string | undefined;
@@ -75,8 +76,9 @@ function describeWork(work: TracedWork): Correlation {
   const traceIds = parts === undefined ? {} : { trace_id: parts[1] ?? '', span_id: parts[2] ?? '' };
   if (work.kind === 'invocation') return { ...traceIds, requestId: work.requestId };
   if (work.kind === 'submission' || work.kind === 'send') return traceIds;
-  const { queue, groupId, messageId, sequenceNumber, attempt } = work;
-  return { ...traceIds, queue, groupId, messageId, sequenceNumber, attempt };
+  const { queue, groupId, messageId, sequenceNumber } = work;
+  // The work begins before its failures are read from a table, so its `attempt` is still SQS's count.
+  return { ...traceIds, queue, groupId, messageId, sequenceNumber, receiveCount: work.attempt };
 }
 
 /** The job's group replaces that of its command, which is only a hash. */

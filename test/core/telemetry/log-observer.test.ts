@@ -9,7 +9,7 @@ import {
   logObserver,
 } from '../../../lib/core/telemetry/index.ts';
 import { milliseconds } from '../../../lib/core/time.ts';
-import { defineJob, fifoHandler, permanent } from '../../../lib/index.ts';
+import { defineJob, defineQueue, fifoHandler, permanent, unavailable } from '../../../lib/index.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { captureJsonLines } from '../../support/capture-json-lines.ts';
@@ -56,7 +56,7 @@ describe('logObserver', () => {
       expect(line).toMatchObject({
         messageId: expect.any(String),
         sequenceNumber: expect.any(String),
-        attempt: 1,
+        receiveCount: 1,
         job,
         key: 'a',
         generation: 1,
@@ -66,6 +66,48 @@ describe('logObserver', () => {
     // The last line is about the command, which has a message group of its own.
     expect(ownLines.slice(0, -1).map(({ groupId }) => groupId)).toEqual(['G', 'G', 'G']);
     expect(ownLines.map(({ version }) => version)).toEqual([2, 2, 3, 2]);
+  });
+
+  it('numbers the attempts of a job by their generation, and calls none of them attempt 1', async () => {
+    const log = createLogger();
+    const flaky = defineJob({
+      name: 'flaky',
+      input: v.null(),
+      async run({ generation }) {
+        log.info('trying');
+        if (generation < 3) throw new Error('not yet');
+      },
+    });
+    await using local = await startLocal({ jobs: [flaky], observe: logObserver(log) });
+
+    await local.jobs.submit(flaky, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    const ownLines = lines().filter(({ message }) => message === 'trying');
+    expect(ownLines.map(({ generation }) => generation)).toEqual([1, 2, 3]);
+    expect(lines().filter((line) => 'attempt' in line)).toEqual([]);
+  });
+
+  it('does not count the receives of a message during an outage as attempts', async () => {
+    const log = createLogger();
+    let calls = 0;
+    const orders = defineQueue({
+      name: 'orders',
+      schema: v.object({}),
+      async handle() {
+        if (++calls < 3) throw unavailable('down', 'the partner is down');
+        log.info('back again');
+      },
+    });
+    await using local = await startLocal({ queues: [orders], observe: logObserver(log) });
+
+    await local.queue(orders).send({}, { group: 'A' });
+    await local.runUntilIdle();
+
+    expect(lines().find(({ message }) => message === 'back again')).toMatchObject({
+      receiveCount: 3,
+    });
+    expect(lines().filter((line) => 'attempt' in line)).toEqual([]);
   });
 
   it('logs bodies only for failed messages, and only if bodies is set', async () => {
