@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-import { statSync } from 'node:fs';
 import * as module from 'node:module';
 import { createInterface } from 'node:readline';
+import { readDotEnv } from '../dev/dot-env.ts';
 import { runCommand } from './commands.ts';
 import { withProgress } from './progress.ts';
 
@@ -14,11 +14,12 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(0);
 });
 
-// The shell's variables win over the file. Python projects may have a folder of this name.
-if (statSync('.env', { throwIfNoEntry: false })?.isDirectory() === false)
-  process.loadEnvFile('.env');
-
 const { env, stdin, stdout, stderr } = process;
+// The shell's variables win over the file.
+const dotEnv = readDotEnv('.env');
+const namesFromDotEnv = Object.keys(dotEnv).filter((name) => env[name] === undefined);
+for (const name of namesFromDotEnv) env[name] = dotEnv[name];
+
 // The SDK would announce the end of its support for an older Node in the middle of a command's result.
 env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
 process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (progress) => {
@@ -28,6 +29,7 @@ process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (pr
   };
   return runCommand(process.argv.slice(2), {
     env,
+    namesFromDotEnv,
     cwd: process.cwd(),
     print: (line) => writeLine(stdout, line),
     log: (line) => writeLine(stderr, line),

@@ -11,6 +11,7 @@ import { isQueueOrConsumer } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
 import type { Source } from '../operations/source.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
+import { readDotEnv } from './dot-env.ts';
 import type { DevEvent } from './events.ts';
 import type { Deployment, Services, Variables } from './services.ts';
 import { type SourceWatcher, watchSources } from './watch.ts';
@@ -19,11 +20,13 @@ import { type ProcessSettings, readPlan, superviseWorker } from './worker-proces
 export interface DevSettings {
   readonly services: Services;
   readonly env: ProcessSettings['env'];
+  /** Each load reads this file's variables. Those of `env` win. @default none */
+  readonly dotEnvFile?: string;
   /** The absolute path of the project's config file. */
   readonly config: string;
   /** The number of worker processes. Races between workers need at least two. */
   readonly workers: number;
-  /** Reloads the code when a file changes that it imports. */
+  /** Reloads the code when `dotEnvFile` changes, or a file that the code imports. */
   readonly watch?: boolean;
   emit(event: DevEvent): void;
   /** Aborts the start. */
@@ -97,7 +100,7 @@ export class DevServer implements AsyncDisposable {
    * its database belongs to a deployment
    */
   async start(): Promise<void> {
-    const { config, watch, emit, signal } = this.#settings;
+    const { config, dotEnvFile, watch, emit, signal } = this.#settings;
     const stop = () => void this[Symbol.asyncDispose]();
     signal?.addEventListener('abort', stop);
     try {
@@ -108,6 +111,7 @@ export class DevServer implements AsyncDisposable {
           (files) => void this.reload(files),
           (error) => emit({ kind: 'source-failed', name: 'watch', reason: formatError(error) }),
         );
+      if (dotEnvFile !== undefined) this.#watcher?.poll(dotEnvFile);
       signal?.throwIfAborted();
       await this.#enqueueLoad(() => this.#load()).catch(async (error: unknown) => {
         if (!watch || !this.#hasLoadFailed) throw error;
@@ -121,13 +125,13 @@ export class DevServer implements AsyncDisposable {
     }
   }
 
-  /** Loads the project's code again if it imports one of the files. Reloads run in turn, so the latest code wins. */
+  /** Loads the project's code again if it uses one of the files. Reloads run in turn, so the latest code wins. */
   reload(changedFiles: readonly string[]): Promise<void> {
-    const { emit } = this.#settings;
+    const { dotEnvFile, emit } = this.#settings;
     this.#changedFiles.push(...changedFiles);
     return this.#enqueueLoad(async () => {
-      const files = [...new Set(this.#changedFiles.splice(0))].filter((file) =>
-        this.#mayBeImported(file),
+      const files = [...new Set(this.#changedFiles.splice(0))].filter(
+        (file) => file === dotEnvFile || this.#mayBeImported(file),
       );
       if (files.length === 0) return;
       const oldPlan = this.#loaded?.plan;
@@ -229,14 +233,14 @@ export class DevServer implements AsyncDisposable {
   }
 
   #buildProcessSettings(variables: Variables): ProcessSettings {
-    const { config, env, emit } = this.#settings;
+    const { config, env, dotEnvFile, emit } = this.#settings;
     const onImport = (file: string): void => {
       this.#importedFiles.add(file);
       this.#watcher?.add(file);
     };
     return {
       config,
-      env: { ...env, ...variables },
+      env: { ...(dotEnvFile !== undefined && readDotEnv(dotEnvFile)), ...env, ...variables },
       signal: this.#killSwitch.signal,
       emit,
       onImport,

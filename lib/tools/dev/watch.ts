@@ -1,4 +1,4 @@
-import { realpathSync, type Stats } from 'node:fs';
+import { realpathSync, type Stats, unwatchFile, watchFile } from 'node:fs';
 import { basename, relative, sep } from 'node:path';
 import { watch } from 'chokidar';
 import type { Clock } from '../../core/ports/clock.ts';
@@ -6,6 +6,8 @@ import { addDuration, milliseconds } from '../../core/time.ts';
 
 /** Editors save a file in several steps, so a change is reported only after this long without another one. */
 const debounceDelay = milliseconds(150);
+
+const pollInterval = milliseconds(250);
 
 const ignoredFolders: readonly string[] = [
   'node_modules',
@@ -18,6 +20,8 @@ const ignoredFolders: readonly string[] = [
 export interface SourceWatcher extends AsyncDisposable {
   /** Watches this file even if it is outside the folder or in an ignored one, such as `dist`. */
   add(file: string): void;
+  /** Watches a file of any name, which may not exist yet, or be a link to another one. */
+  poll(file: string): void;
 }
 
 /**
@@ -42,6 +46,7 @@ export async function watchSources(
   await new Promise<void>((resolve) => watcher.once('ready', resolve));
 
   const addedFiles = new Set<string>();
+  const stopPolls: (() => void)[] = [];
   const changedFiles: string[] = [];
   let cancelReport = (): void => {};
   const scheduleReport = (file: string): void => {
@@ -62,7 +67,16 @@ export async function watchSources(
       addedFiles.add(file);
       watcher.add(file);
     },
+    poll(file) {
+      // Node also calls this for a file that is missing from the start, and for a folder whose content changes.
+      const onStats = (now: Stats, before: Stats): void => {
+        if (now.isFile() || before.isFile()) scheduleReport(file);
+      };
+      watchFile(file, { interval: pollInterval }, onStats);
+      stopPolls.push(() => unwatchFile(file, onStats));
+    },
     async [Symbol.asyncDispose]() {
+      for (const stop of stopPolls) stop();
       cancelReport();
       await watcher.close();
     },

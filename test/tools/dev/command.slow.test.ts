@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
@@ -124,5 +124,58 @@ describe('lanekeeper dev', () => {
     await cli.waitForOutput(/reloaded .*added second/);
 
     expect(await cli.interrupt()).toMatchObject({ code: 0 });
+  });
+});
+
+describe('the file .env of lanekeeper dev', () => {
+  /** Its job prints the variables that begin with SHOP_. */
+  const config = `
+    import { defineConfig, defineJob } from 'lanekeeper';
+    import * as v from 'valibot';
+    const variables = Object.entries(process.env).filter(([name]) => name.startsWith('SHOP_')).sort();
+    const run = async ({ key }) => console.log(key + ' sees [' + variables.map((pair) => pair.join('=')).join(' ') + ']');
+    export default defineConfig({ jobs: [defineJob({ name: 'look', input: v.object({}), run })] });`;
+
+  async function readWorkerVariables(cli: ReturnType<typeof spawnCli>, cwd: string, key: string) {
+    await runCli(['jobs', 'submit', 'look', key], { cwd });
+    const [, variables] = await cli.waitForOutput(new RegExp(`${key} sees \\[(.*)\\]`));
+    await cli.waitForOutput(new RegExp(`${key} succeeded`));
+    return variables;
+  }
+
+  it('gives new workers what was added, changed and removed, keeps the data, and lets the shell win', async () => {
+    const cwd = createFolder(config);
+    writeFileSync(join(cwd, '.env'), 'SHOP_CHANGED=old\nSHOP_REMOVED=old\nSHOP_SHELL=shell');
+    await using cli = spawnCli(['dev', '--workers', '1'], { cwd, env: { SHOP_SHELL: 'shell' } });
+    await cli.waitForOutput(consoleLine);
+    const before = await readWorkerVariables(cli, cwd, 'before');
+
+    writeFileSync(join(cwd, '.env'), 'SHOP_ADDED=new\nSHOP_CHANGED=new\nSHOP_SHELL=file');
+    await cli.waitForOutput(/reloaded +\.env/);
+
+    expect(before).toBe('SHOP_CHANGED=old SHOP_REMOVED=old SHOP_SHELL=shell');
+    expect(await readWorkerVariables(cli, cwd, 'after')).toBe(
+      'SHOP_ADDED=new SHOP_CHANGED=new SHOP_SHELL=shell',
+    );
+    expect((await runCli(['jobs', 'show', 'look', 'before'], { cwd })).stdout).toContain(
+      'succeeded',
+    );
+  });
+
+  it('may be created later and deleted again, and be in another folder than the config', async () => {
+    // Only `jobs submit` reads the config in this folder.
+    const cwd = createFolder(config);
+    const file = join(createFolder(config), 'lanekeeper.config.ts');
+    await using cli = spawnCli(['dev', '--workers', '1', '--config', file], { cwd });
+    await cli.waitForOutput(consoleLine);
+
+    writeFileSync(join(cwd, '.env'), 'SHOP_ADDED=new');
+    await cli.waitForOutput(/reloaded +\.env/);
+    const created = await readWorkerVariables(cli, cwd, 'created');
+    rmSync(join(cwd, '.env'));
+    await cli.waitForOutput(/created succeeded.*reloaded +\.env/s);
+
+    expect(created).toBe('SHOP_ADDED=new');
+    expect(await readWorkerVariables(cli, cwd, 'deleted')).toBe('');
   });
 });

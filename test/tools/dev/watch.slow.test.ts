@@ -54,6 +54,7 @@ async function startWatcher(root = folder) {
   watchers.push(watcher);
   return {
     add: watcher.add,
+    poll: watcher.poll,
     countReports,
     close: () => watcher[Symbol.asyncDispose](),
     /** Waits for this number of reports in total, and checks that no further one follows. */
@@ -137,6 +138,17 @@ describe('the source watcher', () => {
       return watcher.countReports();
     };
     await expect.poll(writeAndCount, { timeout: 30_000 }).toBeGreaterThan(0);
+  });
+
+  it('reports nothing for a .env that is missing, or is a folder of Python', async () => {
+    const watcher = await startWatcher();
+    watcher.poll(join(folder, '.env'));
+    await watcher.expectReports(0);
+
+    createFolder('.env');
+    write('.env/pyvenv.cfg');
+
+    await watcher.expectReports(0);
   });
 
   it('ignores hidden files, dependencies and files that are not code', async () => {
