@@ -160,6 +160,18 @@ describe('the page of a job', () => {
 });
 
 describe('the list of jobs', () => {
+  it('opens without an error, and says on request what the input lacks', async () => {
+    const { payouts, page } = await start();
+    await page.goto(`${payouts.url}jobs`);
+    await page.getByRole('main').getByRole('button', { name: 'Submit a job' }).click();
+    const dialog = page.getByRole('dialog');
+
+    await dialog.getByText('What is missing?').click();
+
+    await dialog.getByText(/seller: Invalid key/).waitFor();
+    expect(await dialog.getByRole('alert').count()).toBe(0);
+  });
+
   it('shows the error of a schema, and submits the corrected input', async () => {
     const { payouts, page } = await start();
     await page.goto(`${payouts.url}jobs`);

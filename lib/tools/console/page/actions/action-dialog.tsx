@@ -22,11 +22,13 @@ export function ActionDialog({ action }: { action: Action }) {
   );
   const [reason, setReason] = useState('');
   const [typed, setTyped] = useState('');
-  const { preview, error, previewed } = usePreview(action, values);
+  const { preview, error, previewed, refused } = usePreview(action, values);
   const applying = useApply(() => action.apply(values, reason.trim() || undefined));
   const isOffered = canWrite && preview?.isPossible !== false;
   // What runs again depends on the step, so the user must have seen the preview for this one.
   const isReady = canWrite && isConfirmed(preview, typed) && previewed?.['from'] === values['from'];
+
+  const isUnfilled = fields.some(({ name, kind }) => kind === 'json' && refused?.[name] === '{}');
 
   return (
     <Dialog title={preview?.title ?? action.label} onSubmit={() => isReady && applying.start()}>
@@ -48,7 +50,7 @@ export function ActionDialog({ action }: { action: Action }) {
       {isOffered && (
         <Confirmation expected={preview?.confirmation} value={typed} onInput={setTyped} />
       )}
-      <ErrorBanner error={error ?? applying.error} />
+      <Problem error={error ?? applying.error} isUnfilled={isUnfilled} />
       {!error && <Command action={action} preview={preview} />}
       <Buttons
         label={isOffered ? (preview?.button ?? action.label) : undefined}
@@ -64,6 +66,8 @@ function usePreview(action: Action, values: Values) {
     preview?: Preview | undefined;
     previewed?: Values;
     error?: Error;
+    /** The values that have caused the error. */
+    refused?: Values;
   }>({});
   const [initialValues] = useState(values);
   useEffect(() => {
@@ -73,7 +77,7 @@ function usePreview(action: Action, values: Values) {
         const preview = await action.preview(values);
         if (isCurrent) setState({ preview, previewed: values });
       } catch (error) {
-        if (isCurrent) setState((last) => ({ ...last, error: error as Error }));
+        if (isCurrent) setState((last) => ({ ...last, error: error as Error, refused: values }));
       }
     }
     const timer = setTimeout(() => void ask(), values === initialValues ? 0 : 300);
@@ -110,6 +114,17 @@ function Effects({ preview }: { preview: Preview | undefined }) {
         </p>
       ))}
     </div>
+  );
+}
+
+/** A form opens with `{}`, which most schemas refuse. That is no mistake of the user's, but it tells what to type. */
+function Problem({ error, isUnfilled }: { error: Error | undefined; isUnfilled: boolean }) {
+  if (!isUnfilled) return <ErrorBanner error={error} />;
+  return (
+    <details>
+      <summary>Fill in the JSON. What is missing?</summary>
+      <p>{error?.message}</p>
+    </details>
   );
 }
 
