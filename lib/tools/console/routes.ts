@@ -21,9 +21,11 @@ import { applyQueueAction, previewQueueAction } from '../operations/queues/actio
 import { listDeadLetters } from '../operations/queues/dead-letters.ts';
 import { listFailingMessages, readMessageError } from '../operations/queues/failing-messages.ts';
 import { readQueue, readQueues } from '../operations/queues/queues.ts';
+import { sendMessage } from '../operations/queues/send.ts';
 import { readSchedules } from '../operations/schedules.ts';
 import type { Source } from '../operations/source.ts';
 import { intervals, readAnswer } from './answer.ts';
+import { downloadFile } from './download.ts';
 import { listTableRows, listWaitingMessages, type Memory } from './memory.ts';
 import * as schemas from './schemas.ts';
 import { validate } from './schemas.ts';
@@ -42,6 +44,7 @@ export function createApi(consoleSource: ConsoleSource) {
       .route('/', createReadRoutes(consoleSource))
       .route('/', createQueueRoutes(consoleSource))
       .route('/', createMemoryRoutes(consoleSource))
+      .route('/dev', createDevRoutes(consoleSource))
       .route('/previews', createPreviewRoutes(consoleSource))
       .route('/actions', createActionRoutes(consoleSource))
       // A refusal has the status 200, because browsers log any other as an error of the page.
@@ -126,6 +129,18 @@ function createMemoryRoutes(consoleSource: ConsoleSource) {
       ),
     )
     .get('/tables', (c) => answer(c, intervals.list, () => listTableRows(getMemory())));
+}
+
+/** A deployment has none of these routes, even with `--write`. */
+function createDevRoutes(consoleSource: ConsoleSource) {
+  return new Hono()
+    .use(async (c, next) => (consoleSource.getSource().kind === 'dev' ? next() : c.notFound()))
+    .post('/message', validate('json', schemas.newMessage), (c) =>
+      reply(c, sendMessage(consoleSource.getSource(), c.req.valid('json'))),
+    )
+    .get('/file', validate('query', schemas.fileQuery), (c) =>
+      downloadFile(c, consoleSource.getSource().backend.bucket, c.req.valid('query').key),
+    );
 }
 
 /** A preview changes nothing, so a read-only console has it too. It contains the command for the terminal. */

@@ -40,6 +40,8 @@ export const limitsQuery = v.object({ name: optionalText, key: optionalText });
 export const queueQuery = v.object({ name: text });
 export const messageQuery = v.object({ queue: text, id: text });
 export const deadLettersRequest = v.object({ queue: text });
+export const fileQuery = v.object({ key: text });
+export const newMessage = v.object({ queue: text, group: optionalText, body: text });
 export const jobsQuery = v.object({
   tab: v.optional(v.picklist(['all', 'active', 'waiting', 'retrying', 'failed'] as const)),
   name: optionalText,

@@ -2,10 +2,14 @@ import { request } from 'node:http';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as v from 'valibot';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { defineJob } from '../../../lib/index.ts';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { defineJob, defineQueue } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { type ConsoleServer, startConsoleServer } from '../../../lib/tools/console/server.ts';
+import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
 import { startLocalSource } from '../../support/local-source.ts';
+import { post as postAsPage, serveOnManualClock } from './browser/open-console.ts';
 
 const order = defineJob({ name: 'order', input: v.object({ shop: v.string() }), async run() {} });
 
@@ -143,5 +147,91 @@ describe('the console server', () => {
 
     expect(await response.json()).toHaveProperty('error');
     expect(store.all('jobs')).toEqual([]);
+  });
+});
+
+describe('what only the console of lanekeeper dev can do', () => {
+  const report = defineJob({
+    name: 'report',
+    input: v.null(),
+    async run(job) {
+      const file = await job.writeFile('a.html', '<script></script>', { contentType: 'text/html' });
+      return job.complete({ file });
+    },
+  });
+
+  async function start(kind: Source['kind']) {
+    const received: string[] = [];
+    const orders = defineQueue({
+      name: 'orders',
+      parse: String,
+      handle: async ({ body }) => void received.push(body),
+    });
+    const { local, source } = startLocalSource({ jobs: [report], queues: [orders] });
+    await local.jobs.submit(report, { key: 'a', input: null });
+    await local.runUntilIdle();
+    const { file } = await readJobData(source, createJobId('report', 'a'));
+    const server = await serveOnManualClock({
+      getSource: () => ({ ...source, kind }),
+      canWrite: true,
+    });
+    onTestFinished(async () => {
+      await server[Symbol.asyncDispose]();
+      await local[Symbol.asyncDispose]();
+    });
+    return {
+      download: (key = file?.key ?? '') =>
+        fetch(`${server.url}api/dev/file?${new URLSearchParams({ key })}`),
+      send: (message: object) =>
+        postAsPage(server.url, 'dev/message', {
+          queue: 'orders',
+          group: 'A',
+          body: 'a',
+          ...message,
+        }),
+      async listReceived() {
+        await local.runUntilIdle();
+        return received;
+      },
+    };
+  }
+
+  it('serves a file of HTML so that a browser can only save it', async () => {
+    const response = await (await start('dev')).download();
+
+    expect(await response.text()).toBe('<script></script>');
+    expect(Object.fromEntries(response.headers)).toMatchObject({
+      'content-type': 'application/octet-stream',
+      'content-disposition': 'attachment',
+      'x-content-type-options': 'nosniff',
+      'content-security-policy': expect.stringContaining("default-src 'none'"),
+    });
+  });
+
+  it('fails the download of a deleted file, instead of saving an error as the file', async () => {
+    expect((await (await start('dev')).download('results/gone')).status).toBe(404);
+  });
+
+  it('sends the same body twice, and explains an empty body or group', async () => {
+    const { send, listReceived } = await start('dev');
+
+    const answers = [];
+    for (const message of [{}, {}, { body: '' }, { group: '' }])
+      answers.push(await (await send(message)).json());
+
+    expect(answers).toMatchObject([
+      { kind: 'done' },
+      { kind: 'done' },
+      { error: { message: expect.stringMatching(/body|empty/) } },
+      { error: { message: expect.stringMatching(/group/i) } },
+    ]);
+    expect(await listReceived()).toEqual(['a', 'a']);
+  });
+
+  it('does not exist on a deployment, even with --write', async () => {
+    const { send, download, listReceived } = await start('deployment');
+
+    expect([(await send({})).status, (await download()).status]).toEqual([404, 404]);
+    expect(await listReceived()).toEqual([]);
   });
 });

@@ -1,9 +1,8 @@
-import { fatal } from '../../../core/failures/failure.ts';
 import { parseGroupId } from '../../../core/ids.ts';
-import type { OutgoingMessage, Sender } from '../../../core/ports/sender.ts';
 import { countBytes } from '../../../core/values/json.ts';
 import { formatCount } from '../../operations/format.ts';
 import { findQueue } from '../../operations/queues/find-queue.ts';
+import { sendAndConfirm } from '../../operations/queues/send.ts';
 import { defineCommand, readTextOrFile } from '../command.ts';
 import { actionOptions, connect } from '../deployment.ts';
 import { usageError } from '../errors.ts';
@@ -64,19 +63,4 @@ function checkFifoOptions(
     throw usageError(`"${name}" is a FIFO queue, so --group KEY is required`);
   if (!isFifo && (group ?? id) !== undefined)
     throw usageError(`"${name}" is a standard queue, so leave out --group and --id`);
-}
-
-async function sendAndConfirm(
-  sender: Sender,
-  arn: string,
-  message: OutgoingMessage,
-): Promise<void> {
-  const [result] = await sender.send(arn, [message]);
-  if (result?.kind === 'sent') return;
-  if (result?.kind === 'refused')
-    throw fatal('message-refused', `SQS refuses the message: ${result.reason}`);
-  const hint = arn.endsWith('.fifo')
-    ? `. To try again without a duplicate, pass --id ${message.id}`
-    : '';
-  throw fatal('message-unconfirmed', `SQS did not confirm the message: ${result?.reason}${hint}`);
 }

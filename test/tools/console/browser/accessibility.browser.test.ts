@@ -4,6 +4,7 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 import { serve, useBrowser } from './open-console.ts';
+import { startWithFile } from './result-file.ts';
 import { type Scene, sceneAddresses, startScene } from './scene.ts';
 
 const openTab = useBrowser();
@@ -44,7 +45,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
       'Show failures',
       'ada@example.com',
     ],
-    ['the dialog to submit', 'jobs', 'Submit a job', 'is invalid'],
+    ['the dialog to submit', 'jobs', 'Submit a job', 'What is missing?'],
     ['the dialog to retry many', 'jobs?tab=failed', 'Retry all', 'to confirm'],
   ])('%s', async (_, address, button, text) => {
     const page = await open(scene.writable, address);
@@ -61,6 +62,36 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     const page = await open(ownScene.writable, 'group?name=webhooks&key=seller-1');
     await page.getByRole('button', { name: 'Show failure and stack trace' }).click();
     await page.getByText('With 1 frame of libraries').click();
+
+    expect(await findProblems(page)).toEqual([]);
+  });
+
+  it('the dialog to submit, with what is missing and with an error', async () => {
+    const page = await open(scene.writable, 'jobs');
+    await page.getByRole('button', { name: 'Submit a job' }).click();
+    await page.getByText('What is missing?').click();
+    const problems = await findProblems(page);
+
+    await page.getByLabel('Input').fill('7');
+    await page.getByRole('alert').getByText('is invalid').waitFor();
+
+    expect([...problems, ...(await findProblems(page))]).toEqual([]);
+  });
+
+  it('a queue in lanekeeper dev, and its dialog to send a message', async () => {
+    const page = await open(scene.dev, sceneAddresses.queue);
+    const problems = await findProblems(page);
+
+    await page.getByRole('button', { name: 'Send a message' }).click();
+    await page.getByText('sent as it is').waitFor();
+
+    expect([...problems, ...(await findProblems(page))]).toEqual([]);
+  });
+
+  it('a job in lanekeeper dev, with a file to download', async () => {
+    const { dev, address } = await startWithFile('text/csv', 'a,b');
+    const page = await open(dev, address);
+    await page.getByRole('link', { name: 'Download' }).waitFor();
 
     expect(await findProblems(page)).toEqual([]);
   });

@@ -23,6 +23,18 @@ describe('lanekeeper dev', () => {
 
     await page.getByText(/^It succeeded/).waitFor();
   });
+
+  it('sends a message, which a worker handles', async () => {
+    const page = await openTab();
+    await page.goto(`${getPayouts().url}queue?name=mails`);
+    await page.getByRole('button', { name: 'Send a message' }).click();
+    await page.getByLabel('Body').fill('{"note": "typed by hand"}');
+
+    await page.getByRole('dialog').locator('[type=submit]').click();
+
+    await page.getByRole('button', { name: 'Show failures' }).click();
+    await page.getByText('unknown typed by hand').first().waitFor();
+  });
 });
 
 describe('a deployment on an emulator', () => {

@@ -1,10 +1,12 @@
 import { formatCount } from '../../../operations/format.ts';
 import type { JobData, JobSummary } from '../../../operations/jobs/views.ts';
+import { api } from '../api.ts';
 import { Card, Heading } from '../components/card.tsx';
 import { CopyButton } from '../components/copy-button.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Json } from '../components/json.tsx';
 import { Unreadable } from '../components/section.tsx';
+import { useSource } from '../shell/source.ts';
 import { type DataAccess, Revealed } from './data-access.tsx';
 
 /** The input and the output of a job, and whatever else it was given or has noted. */
@@ -56,16 +58,31 @@ function Output({ job, data: { output, file, failure } }: { job: JobSummary; dat
         <Heading title="Output" note={isOpen ? 'none yet' : 'none'} />
       )}
       <Value title="Output" value={output} />
-      {file && (
-        <>
-          <Heading
-            title="File"
-            note={`${file.contentType}, ${formatCount(file.size, 'byte')}`}
-            end={<CopyButton text={file.key} label="Copy its key" />}
-          />
-          <pre>{file.key.split('/').at(-1)}</pre>
-        </>
-      )}
+      {file && <ResultFile file={file} />}
+    </>
+  );
+}
+
+function ResultFile({ file: { key, contentType, size } }: { file: NonNullable<JobData['file']> }) {
+  const name = key.split('/').at(-1);
+  const download = useSource().kind === 'dev' && (
+    <a class="button link" href={api.dev.file.$url({ query: { key } }).href} download={name}>
+      Download
+    </a>
+  );
+  return (
+    <>
+      <Heading
+        title="File"
+        note={`${contentType}, ${formatCount(size, 'byte')}`}
+        end={
+          <>
+            {download}
+            <CopyButton text={key} label="Copy its key" />
+          </>
+        }
+      />
+      <pre>{name}</pre>
     </>
   );
 }

@@ -10,6 +10,7 @@ import { usePoll } from '../use-poll.ts';
 import { DeadLetters } from './dead-letters.tsx';
 import { FailingMessagesIfAny, useFailingMessages } from './failing-messages.tsx';
 import { QueueButton } from './queue-button.tsx';
+import { SendButton } from './send-button.tsx';
 
 export function QueuePage() {
   const { name = '' } = useQuery<'name'>();
@@ -22,6 +23,7 @@ export function QueuePage() {
       <Title text={name} trail={[['Queues', 'queues']]}>
         {state === 'paused' && <span class="pill amber">Paused</span>}
         <div class="buttons">
+          <SendButton name={name} />
           {state === 'active' && (
             <QueueButton label="Pause" request={{ kind: 'pause', queue: name }} />
           )}

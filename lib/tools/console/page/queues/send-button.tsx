@@ -1,0 +1,34 @@
+import { Send } from 'lucide-preact';
+import type { Action, Field } from '../actions/action.ts';
+import { ActionButton } from '../actions/action-button.tsx';
+import { api, readBody } from '../api.ts';
+import { useSource } from '../shell/source.ts';
+
+const label = 'Send a message';
+
+/** Only `dev` has this button, and only for the queues to which the user's own code sends. */
+export function SendButton({ name }: { name: string }) {
+  const { kind, catalog } = useSource();
+  const queue = catalog.queues.find((other) => other.name === name && other.kind === 'queue');
+  if (kind !== 'dev' || queue === undefined) return null;
+  const createAction = () => createSending(name, queue.address.endsWith('.fifo'));
+  return <ActionButton label={label} Icon={Send} alwaysOpensDialog createAction={createAction} />;
+}
+
+function createSending(queue: string, isFifo: boolean): Action {
+  const groupField: Field = { kind: 'text', name: 'group', label: 'Group', initial: 'console' };
+  const bodyField: Field = { kind: 'json', name: 'body', label: 'Body', initial: '{}' };
+  const effects = [['The body is sent as it is. Only the handler checks it.']];
+  return {
+    label,
+    fields: isFifo ? [groupField, bodyField] : [bodyField],
+    preview: async () => ({
+      title: `${label} to ${queue}?`,
+      button: 'Send',
+      effects,
+      isPossible: true,
+    }),
+    apply: ({ group, body = '' }) =>
+      readBody(api.dev.message.$post({ json: { queue, group, body } })),
+  };
+}

@@ -1,0 +1,34 @@
+import { fatal } from '../../../core/failures/failure.ts';
+import { parseGroupId } from '../../../core/ids.ts';
+import type { OutgoingMessage, Sender } from '../../../core/ports/sender.ts';
+import type { Outcome } from '../action.ts';
+import type { Source } from '../source.ts';
+import { findQueue } from './find-queue.ts';
+
+/** Sends a body as it is, with a new deduplication id. A standard queue needs no group. */
+export async function sendMessage(
+  source: Source,
+  { queue, group, body }: { queue: string; group?: string | undefined; body: string },
+): Promise<Outcome> {
+  const { sender, random } = source.backend;
+  const { arn } = await source.queues.describe((await findQueue(source, queue)).address);
+  const id = random.ulid();
+  await sendAndConfirm(sender, arn, { id, groupId: parseGroupId(group ?? id), body });
+  return { kind: 'done', message: ['The message is sent.'] };
+}
+
+/** @throws Failure `message-refused` or `message-unconfirmed` */
+export async function sendAndConfirm(
+  sender: Sender,
+  arn: string,
+  message: OutgoingMessage,
+): Promise<void> {
+  const [result] = await sender.send(arn, [message]);
+  if (result?.kind === 'sent') return;
+  if (result?.kind === 'refused')
+    throw fatal('message-refused', `SQS refuses the message: ${result.reason}`);
+  const hint = arn.endsWith('.fifo')
+    ? `. To try again without a duplicate, pass --id ${message.id}`
+    : '';
+  throw fatal('message-unconfirmed', `SQS did not confirm the message: ${result?.reason}${hint}`);
+}
