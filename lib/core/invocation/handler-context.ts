@@ -128,7 +128,7 @@ export function isTimeUp(context: MessageContext): boolean {
   return context.signal.aborted || context.remaining() <= 0;
 }
 
-/** Whether work that has run out of time had that time for itself. Only then does the timeout cost an attempt. */
+/** Whether work that has run out of time had that time for itself. */
 export function hadFairTry({ isLateStart, ownRequests }: MessageContext): boolean {
   return !isLateStart && !ownRequests.haveUsedUpTime;
 }

@@ -102,9 +102,9 @@ export const mutants: Mutants = {
   // An outage of AWS uses up a job's `maxAttempts`.
   'outage-counts-as-failure': [
     {
-      file: 'lib/jobs/attempt/decide-ending.ts',
-      find: "isOwnOutage(failure)) return { kind: 'retry', cause: 'outage',",
-      replace: "isOwnOutage(failure)) return { kind: 'retry', cause: 'failure',",
+      file: 'lib/batch/retries/attempt-cost.ts',
+      find: "isOwnOutage(failure)) return { kind: 'outage',",
+      replace: "isOwnOutage(failure)) return { kind: run.of === 'job' ? 'failure' : 'outage',",
     },
   ],
 
@@ -119,7 +119,11 @@ export const mutants: Mutants = {
 
   // A partner that is down uses up the attempts of a healthy message.
   'unavailable-counts-as-failure': [
-    { file: 'lib/batch/retries/delays.ts', find: '< retry.maxUnavailable', replace: '< 0' },
+    {
+      file: 'lib/batch/retries/attempt-cost.ts',
+      find: '< run.retry.maxUnavailable',
+      replace: "< (run.of === 'job' ? run.retry.maxUnavailable : 0)",
+    },
   ],
 
   // SQS's receive count replaces the stored count of failures.

@@ -1,0 +1,90 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { type EndedRun, judgeError } from '../../lib/batch/retries/attempt-cost.ts';
+import { resolveRetryPolicy } from '../../lib/batch/retries/retry-policy.ts';
+import { ownOutage } from '../../lib/core/failures/own-errors.ts';
+import { createMessageContext } from '../../lib/core/invocation/handler-context.ts';
+import { Failure, hours, permanent, transient, unavailable } from '../../lib/index.ts';
+import { createContext, createTestBackend } from '../support/backend.ts';
+
+interface Situation {
+  readonly error?: unknown;
+  readonly isShutDown?: true;
+  readonly isTimeUp?: true;
+  readonly hasProgressed?: true;
+  readonly isLateStart?: true;
+  readonly wereRequestsSlow?: true;
+}
+
+const down = unavailable('bank-down', 'the bank is down');
+const timeUp = { isTimeUp: true, error: down } as const;
+
+/** Where it can, each situation also meets the next rows, so that a wrong order shows. */
+const situations: Readonly<Record<string, Situation>> = {
+  'its worker shuts down or has lost the work': { isShutDown: true, error: permanent('a', 'a') },
+  'of a permanent error': { ...timeUp, isLateStart: true, error: permanent('a', 'a') },
+  'a request of our own has met an outage': { ...timeUp, error: ownOutage('outage', 'S3 is down') },
+  'we have stopped it (`retry-uncounted`)': {
+    isTimeUp: true,
+    error: new Failure('deadline', 'no time was left', { action: 'retry-uncounted' }),
+  },
+  'its time is up, after progress': { ...timeUp, hasProgressed: true },
+  'its time is up, after a late start': { ...timeUp, isLateStart: true, wereRequestsSlow: true },
+  'its time is up, and our own requests were slow': { isTimeUp: true, wereRequestsSlow: true },
+  'its time is up': timeUp,
+  'a system is down, within `maxUnavailable`': { error: down },
+  'of any other error': { hasProgressed: true, isLateStart: true, wereRequestsSlow: true },
+};
+
+function judge(of: EndedRun['of'], situation: Situation, unavailableFor = hours(23)) {
+  const backend = createTestBackend();
+  const context = createMessageContext({
+    lambdaContext: createContext(backend),
+    clock: backend.clock,
+    abortAt: undefined,
+    invocationScope: { isOpen: () => true },
+    trace: undefined,
+    isLateStart: situation.isLateStart ?? false,
+    sharesInvocation: () => false,
+    abandon() {},
+  });
+  if (situation.isTimeUp) context.abort(transient('deadline', 'the time is up'));
+  if (situation.wereRequestsSlow) context.ownRequests.markTimeUsedUp();
+  const run = {
+    of,
+    context,
+    retry: resolveRetryPolicy(),
+    stopReason: situation.isShutDown && transient('shutdown', 'the worker shuts down'),
+    hasProgressed: of === 'job' && situation.hasProgressed === true,
+    unavailableFor,
+    explainTimeout: () => transient('timed-out', 'it took too long'),
+  };
+  return judgeError(run, situation.error ?? new Error('a bug')).kind;
+}
+
+describe('the table of what costs an attempt', () => {
+  const [, table = ''] = readFileSync('lib/batch/retries/attempt-cost.ts', 'utf8').split('\n *\n');
+  const rows = table
+    .split('\n')
+    .slice(2)
+    .map((line) => line.split('|').map((cell) => cell.trim()))
+    .map(([, reason = '', message, job]) => ({ reason, message, job }));
+
+  it('has a row for each situation of this test', () => {
+    expect(rows.map(({ reason }) => reason)).toEqual(Object.keys(situations));
+  });
+
+  it.each(rows)('is right about a run that has ended because $reason', ({ reason, ...cells }) => {
+    const situation = situations[reason] ?? {};
+    // The situations with "see below" also meet the row "its time is up".
+    const expected = [cells.message, cells.job].map((cell) =>
+      cell?.replace('see below', 'failure'),
+    );
+
+    expect([judge('message', situation), judge('job', situation)]).toEqual(expected);
+  });
+
+  it('counts an outage as a failure once maxUnavailable is over', () => {
+    expect(judge('job', { error: down }, hours(24))).toBe('failure');
+  });
+});
