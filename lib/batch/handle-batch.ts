@@ -1,6 +1,23 @@
-// `handleBatch` is built on the path of single messages. The first message of a group calls it for those behind it too.
-// Each of them then takes the usual steps, and finds its result instead of calling the user's code. On a standard
-// queue, where each message is its own group, the first one calls it for the whole batch.
+/*
+ * `handleBatch` takes several messages, but retries, the inbox and dead letters concern one message at a time. So each
+ * message takes the usual path, on which this file stands in for the user's `handle`. In a group of a FIFO queue:
+ *
+ * 1. The first message, the *head*, calls `handleBatch` for itself and for the messages behind it, its *followers*.
+ * 2. We keep the results. The head takes its own, which is then committed or retried as usual.
+ * 3. When a follower's turn comes, it takes its result. If it has none, it becomes the head of a new call.
+ *
+ * | If                                       | Then                                                                      |
+ * |------------------------------------------|---------------------------------------------------------------------------|
+ * | a message was received before            | it gets a call of its own, and no earlier call goes past it               |
+ * | a follower can't be parsed               | the call ends before it                                                   |
+ * | a follower is a duplicate or ignored     | the call leaves it out                                                    |
+ * | a call for several messages throws       | nobody is blamed. The head and all later messages get a call of their own |
+ * | that error has a `retryAfter`            | the head waits that long instead, and its group behind it                 |
+ * | a message fails, waits or is given up    | the later results are dropped, because they may build on it               |
+ *
+ * On a standard queue, each message is a group by itself. There, one call for the whole batch (shared-call.ts) gives
+ * each group its result beforehand. A message that gets none from it calls `handleBatch` alone, as a head.
+ */
 
 import type { SQSRecord } from 'aws-lambda';
 import { type ClassifyError, classifyError } from '../core/failures/classify-error.ts';
@@ -59,11 +76,12 @@ export function createBatchProcessor(
     return group;
   }
 
-  const unordered = createUnorderedCall(invocation);
+  const standardCall = createStandardCall(invocation);
   const processOne = createProcessor({
     ...invocation.handler,
     async parse(message, context) {
-      const handled = await unordered.join(message, context);
+      // This does nothing for a message of a FIFO queue.
+      const handled = await standardCall.join(message, context);
       if (handled) getGroup(message).results.set(message.record, handled);
       return getGroup(message).parse(message);
     },
@@ -74,20 +92,124 @@ export function createBatchProcessor(
     context.worker?.requestWholeGroups();
     const group = getGroup(message);
     // A message that shares its time with others is not to blame if that time runs out.
-    const isShared = unordered.isShared(message) || group.findFollowers(message).length > 0;
+    const isShared = standardCall.isShared(message) || group.findFollowers(message).length > 0;
     const isLateStart = context.isLateStart || isShared;
     const sharesInvocation = () => context.sharesInvocation() || (isShared && !context.worker);
     const outcome = await processOne(message, { ...context, isLateStart, sharesInvocation });
     group.endMessage(message, outcome);
     return outcome;
   };
+  // A message that has its result must take it even after the deadline, or finished work would be repeated.
   const hasStarted = (message: Message<string>) =>
-    getGroup(message).results.size > 0 || unordered.hasStarted(message);
+    getGroup(message).results.size > 0 || standardCall.hasStarted(message);
   return Object.assign(process, { hasStarted });
 }
 
+/** The messages of one group in one invocation. A record identifies a message before and after parsing. */
+class GroupBatch {
+  readonly messages: Message<string>[] = [];
+  /** The results of the latest call, for the messages that have not ended yet. */
+  readonly results = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
+  readonly #invocation: Invocation;
+  /** Parsed messages that the user's code has not seen. It may change a body, so none is passed to it twice. */
+  readonly #parsed = new WeakMap<SQSRecord, Message<unknown> | undefined>();
+  /** Set once a call for several messages has thrown. */
+  #callsOneByOne = false;
+
+  constructor(invocation: Invocation) {
+    this.#invocation = invocation;
+  }
+
+  /** Remembers its result, because the user's `parse` may send requests. After an error, it tries again. */
+  async parse(message: Message<string>): Promise<Message<unknown> | undefined> {
+    const { record } = message;
+    const handled = this.results.get(record);
+    if (handled) return handled.message;
+    if (!this.#parsed.has(record))
+      this.#parsed.set(record, await this.#invocation.handler.parse(message));
+    return this.#parsed.get(record);
+  }
+
+  /** Returns a message's answer or throws its error, as the user's `handle` would. */
+  async handle(message: Message<unknown>, context: MessageContext): Promise<CheckedAnswer> {
+    const result =
+      this.results.get(message.record)?.result ?? (await this.#callOrSplit(message, context));
+    if (result.kind === 'threw') throw result.error;
+    return result;
+  }
+
+  /**
+   * Later results may build on this message's result, so they count only if it has taken effect. It hasn't if the commit
+   * found that another worker had processed the message meanwhile. A duplicate that the call left out does no harm.
+   */
+  endMessage({ record }: Message<string>, outcome: Outcome): void {
+    const hadResult = this.results.delete(record);
+    if (outcome.kind !== 'done' || (hadResult && outcome.duplicate)) this.results.clear();
+  }
+
+  /** Returns the messages that may share a call with this one. */
+  findFollowers({ record }: Message<unknown>): readonly Message<string>[] {
+    if (this.#callsOneByOne) return [];
+    const start = this.messages.findIndex((message) => message.record === record);
+    // The search begins at the head, so a head that must run alone has no followers.
+    const end = this.messages.findIndex((message, index) => index >= start && !canShare(message));
+    return this.messages.slice(start + 1, end === -1 ? undefined : end);
+  }
+
+  /** A call that throws doesn't show which message is at fault, so from then on each gets a call of its own. */
+  async #callOrSplit(head: Message<unknown>, context: MessageContext): Promise<BatchResult> {
+    const messages = await this.#collectMessages(head);
+    try {
+      return await this.#call(messages, context);
+    } catch (error) {
+      if (messages.length === 1) throw error;
+      this.#callsOneByOne = true;
+      const answer = reportSplit(this.#invocation, head, { error, size: messages.length }, context);
+      if (answer) return answer;
+      // The call may have changed the head's body, so it is parsed again.
+      const unchanged = await this.parse({ ...head, body: head.record.body });
+      return this.#call([unchanged ?? head], context);
+    }
+  }
+
+  /** Leaves out duplicates and ignored events. Stops at a message that can't be read, so that none overtakes it. */
+  async #collectMessages(head: Message<unknown>): Promise<readonly Message<unknown>[]> {
+    const { inbox } = this.#invocation;
+    const reads = this.findFollowers(head).map(async (follower) => {
+      const message = await this.parse(follower);
+      return message && (await inbox?.isDuplicate(message)) ? undefined : message;
+    });
+    const identify = (message: Message<unknown>) => inbox?.findId(message) ?? message.id;
+    const messages = new Map([[identify(head), head]]);
+    for (const read of await Promise.allSettled(reads)) {
+      if (read.status === 'rejected') break;
+      const message = read.value;
+      if (message && !messages.has(identify(message))) messages.set(identify(message), message);
+    }
+    return [...messages.values()];
+  }
+
+  /** Calls the user's code, keeps the results, and returns the first. */
+  async #call(
+    messages: readonly Message<unknown>[],
+    context: MessageContext,
+  ): Promise<BatchResult> {
+    if (!hasTimeLeft(context)) throw noTimeForBatchFailure();
+    for (const { record } of messages) this.#parsed.delete(record);
+    // The user's code gets a copy, because it may empty the list while it works.
+    const returned = await this.#invocation.handler.handleBatch([...messages], context);
+    const results = requireBatchResults(returned, messages.length);
+    this.results.clear();
+    for (const [index, message] of messages.entries()) {
+      const result = results[index];
+      if (result) this.results.set(message.record, { message, result });
+    }
+    return results[0] as BatchResult;
+  }
+}
+
 /** Creates the call for the messages of a standard queue. Those of a FIFO queue never take part. */
-function createUnorderedCall(invocation: Invocation) {
+function createStandardCall(invocation: Invocation) {
   const { handler, batch, inbox } = invocation;
   const candidates = batch.filter((message) => !isFifoRecord(message.record) && canShare(message));
   const byRecord = new Map(candidates.map((message) => [message.record, message]));
@@ -139,103 +261,6 @@ function reportSplit(
   });
   if (!failure.retryAfter) return undefined;
   return retryLater({ after: min(failure.retryAfter, durations.maxVisibilityTimeout) });
-}
-
-/** The messages of one group in one invocation. A record identifies a message before and after parsing. */
-class GroupBatch {
-  readonly messages: Message<string>[] = [];
-  /** The results of the latest call, for the messages that have not ended yet. */
-  readonly results = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
-  readonly #invocation: Invocation;
-  /** Parsed messages that the user's code has not seen. It may change a body, so none is passed to it twice. */
-  readonly #unseen = new WeakMap<SQSRecord, Message<unknown> | undefined>();
-  #isSplit = false;
-
-  constructor(invocation: Invocation) {
-    this.#invocation = invocation;
-  }
-
-  /** Remembers its result, because the user's `parse` may send requests. After an error, it tries again. */
-  async parse(message: Message<string>): Promise<Message<unknown> | undefined> {
-    const { record } = message;
-    const handled = this.results.get(record);
-    if (handled) return handled.message;
-    if (!this.#unseen.has(record))
-      this.#unseen.set(record, await this.#invocation.handler.parse(message));
-    return this.#unseen.get(record);
-  }
-
-  /** Returns a message's answer or throws its error, as the user's `handle` would. */
-  async handle(message: Message<unknown>, context: MessageContext): Promise<CheckedAnswer> {
-    const result =
-      this.results.get(message.record)?.result ?? (await this.#callOrSplit(message, context));
-    if (result.kind === 'threw') throw result.error;
-    return result;
-  }
-
-  /** Later results may build on this message's result, so they count only if it has taken effect. */
-  endMessage({ record }: Message<string>, outcome: Outcome): void {
-    const hadResult = this.results.delete(record);
-    if (outcome.kind !== 'done' || (hadResult && outcome.duplicate)) this.results.clear();
-  }
-
-  /** Returns the messages that may share a call with this one. */
-  findFollowers({ record }: Message<unknown>): readonly Message<string>[] {
-    const start = this.messages.findIndex((message) => message.record === record);
-    if (this.#isSplit) return [];
-    const end = this.messages.findIndex((message, index) => index >= start && !canShare(message));
-    return this.messages.slice(start + 1, end === -1 ? undefined : end);
-  }
-
-  /** A call that throws doesn't show which message is at fault, so from then on each gets a call of its own. */
-  async #callOrSplit(head: Message<unknown>, context: MessageContext): Promise<BatchResult> {
-    const messages = await this.#collectMessages(head);
-    try {
-      return await this.#call(messages, context);
-    } catch (error) {
-      if (messages.length === 1) throw error;
-      this.#isSplit = true;
-      const answer = reportSplit(this.#invocation, head, { error, size: messages.length }, context);
-      if (answer) return answer;
-      const unchanged = await this.parse({ ...head, body: head.record.body });
-      return this.#call([unchanged ?? head], context);
-    }
-  }
-
-  /** Leaves out duplicates and ignored events. Stops at a message that can't be read, so that none overtakes it. */
-  async #collectMessages(head: Message<unknown>): Promise<readonly Message<unknown>[]> {
-    const { inbox } = this.#invocation;
-    const reads = this.findFollowers(head).map(async (follower) => {
-      const message = await this.parse(follower);
-      return message && (await inbox?.isDuplicate(message)) ? undefined : message;
-    });
-    const identify = (message: Message<unknown>) => inbox?.findId(message) ?? message.id;
-    const messages = new Map([[identify(head), head]]);
-    for (const read of await Promise.allSettled(reads)) {
-      if (read.status === 'rejected') break;
-      const message = read.value;
-      if (message && !messages.has(identify(message))) messages.set(identify(message), message);
-    }
-    return [...messages.values()];
-  }
-
-  /** Calls the user's code, keeps the results, and returns the first. */
-  async #call(
-    messages: readonly Message<unknown>[],
-    context: MessageContext,
-  ): Promise<BatchResult> {
-    if (!hasTimeLeft(context)) throw noTimeForBatchFailure();
-    for (const { record } of messages) this.#unseen.delete(record);
-    // The user's code gets a copy, because it may empty the list while it works.
-    const returned = await this.#invocation.handler.handleBatch([...messages], context);
-    const results = requireBatchResults(returned, messages.length);
-    this.results.clear();
-    for (const [index, message] of messages.entries()) {
-      const result = results[index];
-      if (result) this.results.set(message.record, { message, result });
-    }
-    return results[0] as BatchResult;
-  }
 }
 
 /** A redelivered message runs alone, so that a timeout or a crash is counted against the message that caused it. */
