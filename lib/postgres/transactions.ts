@@ -1,4 +1,4 @@
-import { Requests } from '../core/invocation/call-tracker.ts';
+import { CallTracker } from '../core/invocation/call-tracker.ts';
 import { type Database, noTransactionFailure } from './database.ts';
 import type { Waker } from './waker.ts';
 
@@ -7,7 +7,7 @@ export class Transactions<Tx> {
   readonly #database: Database<Tx>;
   readonly #waker: Waker;
   /** The open transactions of {@link run}, with the calls that the user's code has made in each. */
-  readonly #open = new Map<Tx, Requests>();
+  readonly #open = new Map<Tx, CallTracker>();
   /** When the latest call in each transaction ends. */
   readonly #lastCalls = new WeakMap<object, Promise<unknown>>();
   #sendCount = 0;
@@ -32,7 +32,7 @@ export class Transactions<Tx> {
 
   /** Waits for the user's code, and for the calls that it has not awaited. Their messages and errors must not get lost. */
   async runCode<T>(tx: Tx, code: () => T | PromiseLike<T>): Promise<T> {
-    const requests = new Requests();
+    const requests = new CallTracker();
     this.#open.set(tx, requests);
     try {
       const result = await code();
