@@ -21,11 +21,11 @@ export const jobDurations = {
   auditInterval: minutes(30),
 } as const;
 
-/** How often this may happen to a job before it fails. It counts from zero again after each saved step or wait. */
-export const jobLimits = {
-  /** Another job in the process may have caused the first crash. On Lambda the job then runs alone, so later ones are its own. */
-  crashes: 5,
-} as const;
+/**
+ * A job fails after this many crashes. It counts from zero again after each saved step or wait. Another job in the process
+ * may have caused the first crash. On Lambda the job then runs alone, so later ones are its own.
+ */
+export const maxCrashes = 5;
 
 /** In bytes. They ensure that the write that ends a job always fits into DynamoDB's 400 KB. */
 export const jobSizes = {

@@ -229,7 +229,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
 describe('handleBatch at the deadline', () => {
   it('counts a timeout only against a message that ran alone', async () => {
     const work: Work = async (names) => (names.includes('A2') ? hang() : undefined);
-    const retry = { maxAttempts: 1, maxUnavailable: seconds(0) };
+    const retry = { maxAttempts: 1 };
     await using local = await startOrders(work, { retry }, 'lambda');
     await local.run('A1', 'A2', 'A3');
     expect(local.calls).toEqual(['A1 A2 A3', 'A1', 'A2', 'A3']);

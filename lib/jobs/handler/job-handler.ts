@@ -18,7 +18,7 @@ import { durations } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { add, addDuration, elapsed, min, seconds } from '../../core/time.ts';
 import { emitEnding } from '../attempt/telemetry.ts';
-import { jobLimits } from '../constants.ts';
+import { maxCrashes } from '../constants.ts';
 import { describeJobs } from '../definition/deployed-jobs.ts';
 import type { JobDefinition } from '../definition/job-definition.ts';
 import { getDefinition } from '../definition/job-definition.ts';
@@ -98,7 +98,7 @@ function countCrashes(command: Command | Failure | undefined): number {
  * late. So a container keeps apart only the jobs that one more crash would fail: it runs one of them at a time.
  */
 function mustRunAlone(crashes: number, { worker }: MessageContext): boolean {
-  return crashes >= (worker === undefined ? 1 : jobLimits.crashes - 1);
+  return crashes >= (worker === undefined ? 1 : maxCrashes - 1);
 }
 
 /** Processes one command: claims its job, runs it and ends the attempt. */

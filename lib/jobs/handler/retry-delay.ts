@@ -41,7 +41,8 @@ export function chooseRetryDelay(
       return max(delay, retryAfter ?? zero);
     }
     case 'failure':
-      // The next attempt doesn't run those steps again, so it has nothing to wait for. If that was tried before, back off.
+      // A step has timed out for the last time. The next attempt only throws that error to the job's code, so it needs
+      // no delay. If the job has given up a step before, it is a later step that hangs too, and we back off.
       if (givenUpSteps && !job.givenUp) return shortestDelay;
       return retryAfter ?? retryDelay(job.failures + 1, failure, retry, random);
     default:

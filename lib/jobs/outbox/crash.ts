@@ -7,7 +7,7 @@ import type { Random } from '../../core/ports/clock.ts';
 import type { Condition } from '../../core/ports/store.ts';
 import { addDuration, type Duration, type Instant, minutes, multiply } from '../../core/time.ts';
 import { emitCrash } from '../attempt/telemetry.ts';
-import { jobLimits } from '../constants.ts';
+import { maxCrashes } from '../constants.ts';
 import type { Engine } from '../engine/engine.ts';
 import { tryWrites } from '../engine/engine.ts';
 import { addPastAttempt } from '../engine/history.ts';
@@ -56,7 +56,7 @@ function decideAfterCrash(job: RunningJob, now: Instant, random: Random): Change
   if (job.cancelRequestedAt !== undefined)
     return end(job, { name: 'cancelled', data: { reason: job.cancelReason } });
   const crashes = job.crashes + 1;
-  if (crashes < jobLimits.crashes) {
+  if (crashes < maxCrashes) {
     const retry = waitForRetry(job, addDuration(now, chooseDelay(job.crashes, random)));
     const failure = transient('crashed', 'the worker crashed or timed out while running this job');
     return extendChange(retry, {
@@ -78,6 +78,6 @@ function crashedTooOftenFailure(crashes: number): Failure {
   return fatal(
     'crashed-too-often',
     `${crashes} workers crashed or timed out while running this job. Look for the cause in the function's log, and raise memorySize if they ran out of memory`,
-    { facts: { crashes, limit: jobLimits.crashes } },
+    { facts: { crashes, limit: maxCrashes } },
   );
 }

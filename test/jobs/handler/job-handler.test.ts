@@ -437,7 +437,7 @@ describe('a handler that does not complete its job', () => {
           advanceClock(backend, seconds(10));
         });
       },
-      { timeout: seconds(10), retry: { maxUnavailable: seconds(0) } },
+      { timeout: seconds(10) },
     );
     const record = await submitJob(backend, job);
 

@@ -10,7 +10,7 @@ import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
-import { jobLimits } from '../../../lib/jobs/constants.ts';
+import { maxCrashes } from '../../../lib/jobs/constants.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/engine/malformed-rows.ts';
 import { interpretCommit } from '../../../lib/jobs/fencing.ts';
 import { buildClaimWrite, decideClaim } from '../../../lib/jobs/handler/claim.ts';
@@ -203,7 +203,7 @@ export class JobHistory {
 
   async #submit(): Promise<void> {
     // Few histories would reach the limit of crashes from zero.
-    const { write } = buildSubmission(this.#incarnations, { crashes: jobLimits.crashes - 2 });
+    const { write } = buildSubmission(this.#incarnations, { crashes: maxCrashes - 2 });
     await this.#commit(write, { kind: 'caller' });
   }
 

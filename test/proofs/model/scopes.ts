@@ -1,5 +1,5 @@
 import type { OperatorAction } from '../../../lib/jobs/client/operator-actions.ts';
-import { jobLimits } from '../../../lib/jobs/constants.ts';
+import { maxCrashes } from '../../../lib/jobs/constants.ts';
 import type { Notification } from '../../../lib/jobs/steps/waits/notifications.ts';
 import type { WorkerAction } from './attempt.ts';
 
@@ -63,7 +63,7 @@ export const scopes = {
   operators: { ...base, attempts: 2, operatorActions: [cancel, force, forceRetry] },
   crashes: {
     ...base,
-    crashes: jobLimits.crashes - 2,
+    crashes: maxCrashes - 2,
     clockHours: [0, 2, 4],
     workerActions: ['succeed'],
     operatorActions: [cancel],
@@ -71,7 +71,7 @@ export const scopes = {
   lastCrash: {
     ...base,
     attempts: 2,
-    crashes: jobLimits.crashes - 1,
+    crashes: maxCrashes - 1,
     workerActions: ['renew', 'step', 'fail'],
     operatorActions: [cancel],
   },

@@ -1,5 +1,5 @@
 import { seconds } from '../../../../lib/core/time.ts';
-import { jobLimits } from '../../../../lib/jobs/constants.ts';
+import { maxCrashes } from '../../../../lib/jobs/constants.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import {
   type Checker,
@@ -120,7 +120,7 @@ export const rowRules: RowRules = {
 
 function hasStateAfterCrash({ before, after }: RowTransition): boolean {
   if (before.cancelRequestedAt !== undefined) return after.status === 'cancelled';
-  if (after.crashes >= jobLimits.crashes) return after.status === 'failed';
+  if (after.crashes >= maxCrashes) return after.status === 'failed';
   return after.reason === 'retry' && after.turn?.line === before.turn?.line;
 }
 
