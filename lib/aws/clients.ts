@@ -1,5 +1,6 @@
 import { fatal } from '../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/invocation/invocation-scope.ts';
+import { toFields } from '../core/values/fields.ts';
 import { HttpHandler } from './http-handler.ts';
 import { RequestPool } from './request-pool.ts';
 import { chooseSqsHost } from './sqs/sqs-client.ts';
@@ -113,7 +114,8 @@ export function wrapEachRequest<Command extends HasMiddleware>(
  * @throws Failure `package-missing`, or `cause` if that is another error
  */
 export function explainImportError(cause: unknown, names: readonly string[]): never {
-  if (names.length === 0 || !String(Object(cause).code).endsWith('MODULE_NOT_FOUND')) throw cause;
+  if (names.length === 0 || !String(toFields(cause)['code']).endsWith('MODULE_NOT_FOUND'))
+    throw cause;
   const message = `a client of the AWS SDK is not installed. Run: npm install ${names.join(' ')}`;
   throw fatal('package-missing', message, { facts: { packages: names }, cause });
 }

@@ -1,6 +1,8 @@
 // Decides whether a failed AWS request may have taken effect. core/failures/classify-own-error.ts decides what is an outage.
+
 import { markAsOwn } from '../core/failures/own-errors.ts';
 import type { Contention } from '../core/ports/store.ts';
+import { toFields } from '../core/values/fields.ts';
 import type { HasMiddleware } from './clients.ts';
 
 const conflictErrors: ReadonlySet<string> = new Set([
@@ -35,8 +37,8 @@ const responseErrors: ReadonlySet<string> = new Set([
 
 /** Returns why AWS turned a request away, if it can simply be sent again. A transaction has a reason for each write. */
 export function findContention(error: unknown): Contention | undefined {
-  const reasons: readonly { readonly Code?: string }[] = Object(error).CancellationReasons ?? [];
-  const names = [getErrorName(error), ...reasons.map(({ Code = '' }) => Code)];
+  const reasons = [toFields(error)['CancellationReasons']].flat();
+  const names = [getErrorName(error), ...reasons.map((reason) => String(toFields(reason)['Code']))];
   if (names.some((name) => conflictErrors.has(name))) return 'conflict';
   return names.some((name) => throttlingErrors.has(name)) ? 'throttled' : undefined;
 }
@@ -56,11 +58,11 @@ export function getErrorName(error: unknown): string {
 
 /** Reads an error's name (from AWS), code (from Node) and HTTP status. Missing ones are `''` or 0. */
 export function parseSdkError(error: unknown): { name: string; code: string; status: number } {
-  const { name, code, $metadata } = Object(error);
+  const { name, code, $metadata } = toFields(error);
   return {
     name: String(name ?? ''),
     code: String(code ?? ''),
-    status: Number($metadata?.httpStatusCode ?? 0),
+    status: Number(toFields($metadata)['httpStatusCode'] ?? 0),
   };
 }
 

@@ -2,6 +2,7 @@ import { type Failure, unavailable } from '../core/failures/failure.ts';
 import type { Observer } from '../core/ports/backend.ts';
 import type { FunctionLimits } from '../core/resources/queue-limits.ts';
 import { environmentVariables, tables } from '../core/resources/resources.ts';
+import { isFiniteNumber, toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import type { Emulator } from './emulators.ts';
 
@@ -139,16 +140,21 @@ const limitNames = [
 export function readFunctionLimits(env: EnvironmentVariables): FunctionLimits | undefined {
   const json = env[environmentVariables.function];
   if (json === undefined || json === '') return undefined;
-  const limits: FunctionLimits = Object(tryParseJson(json));
+  const limits = toFields(tryParseJson(json));
+  if (hasAllLimits(limits)) return limits;
   const problems = limitNames
-    .filter((name) => !Number.isFinite(limits[name]) || limits[name] <= 0)
+    .filter((name) => !isLimit(limits[name]))
     .map((name) => `${name} is ${JSON.stringify(limits[name]) ?? 'missing'}`);
-  if (problems.length === 0) return limits;
   throw malformedVariableFailure(
     environmentVariables.function,
     `a JSON object with positive numbers for ${limitNames.join(', ')}, but ${problems.join(', ')}`,
   );
 }
+
+const isLimit = (value: unknown): boolean => isFiniteNumber(value) && value > 0;
+
+const hasAllLimits = (value: unknown): value is FunctionLimits =>
+  limitNames.every((name) => isLimit(toFields(value)[name]));
 
 function readOptionalNameMap(variable: string): NameMap {
   return process.env[variable] === undefined ? {} : readNameMap(variable, process.env);

@@ -1,6 +1,7 @@
 import { transient } from '../core/failures/failure.ts';
 import { durations } from '../core/resources/resources.ts';
 import { type Duration, minutes } from '../core/time.ts';
+import { toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 
 /** Returns the URI of the ECS agent, or `undefined` outside ECS. */
@@ -22,9 +23,9 @@ export async function setTaskProtection(agentUri: string, duration: Duration): P
     body: JSON.stringify(state),
     signal: AbortSignal.timeout(durations.requestTimeout),
   });
-  const { failure, error } = Object(tryParseJson(await response.text()));
+  const { failure, error } = toFields(tryParseJson(await response.text()));
   if (response.ok && !failure && !error) return;
-  const reason = failure?.Reason ?? error?.Code ?? response.status;
+  const reason = toFields(failure)['Reason'] ?? toFields(error)['Code'] ?? response.status;
   const advice =
     reason === 'DEPLOYMENT_BLOCKED'
       ? 'The service has more protected tasks than its desired count, so ECS may stop this one. Raise that count to keep it'

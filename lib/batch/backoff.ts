@@ -11,6 +11,7 @@ import {
 import type { Visibility } from '../core/ports/visibility.ts';
 import { durations } from '../core/resources/resources.ts';
 import { add, type Duration, max, seconds, zero } from '../core/time.ts';
+import { toFields } from '../core/values/fields.ts';
 import type { Outcome } from './run-batch.ts';
 import type { ProcessMessage } from './sqs-handler.ts';
 import { type Message, readReceiveCount } from './sqs-messages.ts';
@@ -57,7 +58,7 @@ function toOutcome(
 
 /** @throws Failure `setting-invalid` */
 export function checkBackoff(backoff: Backoff | undefined): void {
-  if (backoff === undefined || typeof Object(backoff)['~chooseDelay'] === 'function') return;
+  if (backoff === undefined || typeof toFields(backoff)['~chooseDelay'] === 'function') return;
   throw settingFailure(
     `backoff must be the result of exponentialBackoff({ minDelay, maxDelay }) from lanekeeper/aws, got ${JSON.stringify(backoff) ?? typeof backoff}`,
   );

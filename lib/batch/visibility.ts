@@ -5,6 +5,7 @@ import type { Backend } from '../core/ports/backend.ts';
 import type { Visibility, VisibilityChange } from '../core/ports/visibility.ts';
 import { durations } from '../core/resources/resources.ts';
 import { add, type Duration, min, zero } from '../core/time.ts';
+import { toFields } from '../core/values/fields.ts';
 import { spaceOutFollowers } from './receives.ts';
 import type { StoppedGroup } from './run-batch.ts';
 import type { Message } from './sqs-messages.ts';
@@ -65,7 +66,7 @@ async function tryToChange(
     if (results.includes('outage')) return delayFailure('SQS is unavailable');
     return results.includes('lost') ? delayFailure('SQS refused a receipt handle') : undefined;
   } catch (error) {
-    const { name, code } = Object(error);
+    const { name, code } = toFields(error);
     const advice =
       'Check that the function may call sqs:ChangeMessageVisibility and sqs:GetQueueUrl';
     // The errors of Node's sockets are all named `Error`.

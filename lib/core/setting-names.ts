@@ -1,6 +1,7 @@
 // Node and tsx don't check types, so without these checks a misspelled setting would be silently ignored.
 
 import { fatal, settingFailure } from './failures/failure.ts';
+import { toFields } from './values/fields.ts';
 
 /** Maps each setting to `true`, or to the names of its nested settings. The compiler ensures that none is missing. */
 export type SettingNames<Settings> = {
@@ -32,9 +33,9 @@ export function checkSettingNames<Settings>(
         'setting-unknown',
         `${owner} has the unknown setting "${path}${name}". ${suggestNames(name, names)}`,
       );
-    const innerNames: object | true | undefined = Object(names)[name];
+    const innerNames = toFields(names)[name];
     if (typeof innerNames === 'object' && value !== undefined)
-      checkSettingNames<unknown>(owner, value, innerNames, `${path}${name}.`);
+      checkSettingNames<unknown>(owner, value, toFields(innerNames), `${path}${name}.`);
   }
 }
 
@@ -51,7 +52,7 @@ export function checkRequestFields<Request>(
   names: NoInfer<SettingNames<Request>>,
   advice: Readonly<Record<string, string>> = {},
 ): void {
-  const name = Object.keys(advice).find((known) => Object(request)[known] !== undefined);
+  const name = Object.keys(advice).find((known) => toFields(request)[known] !== undefined);
   if (name !== undefined)
     throw fatal('setting-unknown', `${call} has the unknown setting "${name}". ${advice[name]}`);
   const isObject = typeof request === 'object' && request !== null;
@@ -65,7 +66,7 @@ export function checkRequestFields<Request>(
 export function checkNoMoreArguments(call: string, rest: readonly unknown[]): void {
   const extra = rest.find((argument) => argument !== undefined);
   if (extra === undefined) return;
-  const fields = typeof extra === 'object' ? ` with { ${formatNames(Object(extra))} }` : '';
+  const fields = typeof extra === 'object' ? ` with { ${formatNames(toFields(extra))} }` : '';
   throw fatal('setting-unknown', `${call} got one argument too many${fields}. Leave it out`);
 }
 

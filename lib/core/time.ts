@@ -63,6 +63,8 @@ export const timeToLive = (start: Instant, retention: Duration): number =>
 export const formatDuration = (duration: Duration): string =>
   duration < 1_000 ? `${duration} ms` : `${duration / 1_000} s`;
 
+export const isInstant = (value: unknown): value is Instant => Number.isFinite(value);
+
 export const toDate = (time: Instant): Date => new Date(time);
 
 export const formatIsoTime = (time: Instant): string => new Date(time).toISOString();

@@ -11,6 +11,7 @@ import {
 import { Construct } from 'constructs';
 import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { assertRules } from '../core/resources/queue-limits.ts';
+import { toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import { formatEnvironment } from '../plan/environment.ts';
 import {
@@ -158,9 +159,12 @@ function readNames(scope: Construct, parameterName: string): ResourceNames {
       queues: [],
       keyArns: [],
     };
-  const names = Object(tryParseJson(value));
-  if (['table', 'bucket', 'queues', 'keyArns'].every((field) => field in names)) return names;
+  const names: unknown = tryParseJson(value);
+  if (isResourceNames(names)) return names;
   throw settingFailure(
     `the SSM parameter "${parameterName}" doesn't list the resources of a Lanekeeper. Pass the parameterName of that construct`,
   );
 }
+
+const isResourceNames = (value: unknown): value is ResourceNames =>
+  ['table', 'bucket', 'queues', 'keyArns'].every((field) => field in toFields(value));

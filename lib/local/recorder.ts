@@ -5,6 +5,7 @@ import type { OutgoingMessage, SendResult } from '../core/ports/sender.ts';
 import type { CommitResult, Row, Store, Write } from '../core/ports/store.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
+import { toFields } from '../core/values/fields.ts';
 import type { Attempt } from '../jobs/definition/attempt-api.ts';
 import type { StepContext, Steps } from '../jobs/definition/steps-api.ts';
 import type { MemoryStore } from './dynamodb/memory-store.ts';
@@ -142,7 +143,7 @@ export function recordSteps(
     const onReturn = (json = '') => report({ kind: 'call-returned', attempt, call, name, json });
     // A schema can turn the data of a notification into any value, so only its id counts.
     result.then(
-      (value) => onReturn(JSON.stringify(call === 'step' ? value : Object(value).id)),
+      (value) => onReturn(JSON.stringify(call === 'step' ? value : toFields(value)['id'])),
       () => {},
     );
     return result;

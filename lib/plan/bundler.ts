@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { relative, sep } from 'node:path';
 import type { BuildFailure, BuildOptions, Metafile } from 'esbuild';
 import { fatal } from '../core/failures/failure.ts';
+import { toFields } from '../core/values/fields.ts';
 
 /** The options of esbuild that decide how a project's imports are resolved and loaded. */
 export type ImportOptions = Pick<
@@ -41,7 +42,7 @@ export function createBundler(file: string, imports: ImportOptions): Bundle {
     try {
       return esbuild.buildSync({ ...defaults, ...options, metafile: true }).metafile as Metafile;
     } catch (cause) {
-      const { errors }: Partial<BuildFailure> = Object(cause);
+      const { errors }: Partial<BuildFailure> = toFields(cause);
       if (errors === undefined) throw cause;
       const lines = esbuild.formatMessagesSync(errors, { kind: 'error' }).join('').trimEnd();
       throw fatal('config-invalid', `the code of ${file} can't be bundled:\n${lines}`);

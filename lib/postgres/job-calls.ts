@@ -103,6 +103,7 @@ async function applyCall(backend: Backend, engine: RelayEngine, call: JobCall, r
     case 'notify':
       return requireChange(call, await notifyJob(engine, call.id, call.notification));
     case 'cancel': {
+      checkReason(call.reason);
       const action = { kind: 'cancel', force: false, reason: call.reason } as const;
       return requireChange(call, await changeJob(engine, call.id, action));
     }

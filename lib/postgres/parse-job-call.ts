@@ -1,8 +1,10 @@
 // Any role that may send can call `lanekeeper.send` itself, with any body. So the relay checks each field that it needs,
 // and ignores all others. Otherwise a submission could bring fields of its own into the job's row, such as saved steps.
+
 import { fatal } from '../core/failures/failure.ts';
 import { checkKeyText, type GroupId, type JobId } from '../core/ids.ts';
 import type { Instant } from '../core/time.ts';
+import { type Fields, isFiniteNumber, toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import { maxConcurrency } from '../jobs/definition/line-settings.ts';
 import { createJobId, type JobLimit } from '../jobs/row/job-row.ts';
@@ -13,22 +15,20 @@ import type { CheckedRequest } from '../jobs/submit/job-request.ts';
 export type JobCall = { readonly id: JobId; readonly name: string; readonly key: string } & (
   | ({ readonly kind: 'submit' } & CheckedRequest)
   | { readonly kind: 'notify'; readonly notification: Notification }
-  | { readonly kind: 'cancel'; readonly reason: string | undefined }
+  | { readonly kind: 'cancel'; readonly reason: unknown }
 );
 
 /** @throws Failure `row-malformed`, which names the field but not its value, since it is logged */
 export function parseJobCall(body: string): JobCall {
-  const call = Object(tryParseJson(body));
+  const call = toFields(tryParseJson(body));
   const { kind } = call;
-  checkField('kind', ['submit', 'notify', 'cancel'].includes(kind));
-  const [name, key] = [readKey('name', call.name), readKey('key', call.key)];
+  checkField('kind', kind === 'submit' || kind === 'notify' || kind === 'cancel');
+  const [name, key] = [readKey('name', call['name']), readKey('key', call['key'])];
   const job = { id: createJobId(name, key), name, key };
   if (kind === 'submit') return { kind, ...job, ...readRequest(call) };
-  if (kind === 'cancel') return { kind, ...job, reason: call.reason };
-  return { kind, ...job, notification: readNotificationCall(Object(call.notification)) };
+  if (kind === 'cancel') return { kind, ...job, reason: call['reason'] };
+  return { kind, ...job, notification: readNotificationCall(toFields(call['notification'])) };
 }
-
-type Fields = Readonly<Record<string, unknown>>;
 
 function readRequest({ json, startAt, groupId, group, onFailure, limit }: Fields) {
   checkField('startAt', startAt === undefined || Number.isSafeInteger(startAt));
@@ -38,26 +38,26 @@ function readRequest({ json, startAt, groupId, group, onFailure, limit }: Fields
     groupId: readKey('groupId', groupId) as GroupId,
     group: group === undefined ? undefined : readLineField('group', group),
     onFailure: onFailure === 'block' ? ('block' as const) : undefined,
-    limit: limit === undefined ? undefined : readLimitField(Object(limit)),
+    limit: limit === undefined ? undefined : readLimitField(toFields(limit)),
   };
 }
 
-function readLimitField({ line, key, concurrency, interval }: JobLimit): JobLimit {
-  const isCount = Number.isInteger(concurrency) && concurrency >= 1;
+function readLimitField({ line, key, concurrency, interval }: Fields): JobLimit {
+  const isCount = isFiniteNumber(concurrency) && Number.isInteger(concurrency) && concurrency >= 1;
   checkField('limit.concurrency', isCount && concurrency <= maxConcurrency);
   checkField(
     'limit.interval',
-    interval === undefined || (Number.isFinite(interval) && interval > 0),
+    interval === undefined || (isFiniteNumber(interval) && interval > 0),
   );
-  if (key !== '') readKey('limit.key', key);
-  return { line: readLineField('limit', line), key, concurrency, interval };
+  const checkedKey = key === '' ? key : readKey('limit.key', key);
+  return { line: readLineField('limit', line), key: checkedKey, concurrency, interval };
 }
 
 /** A line is the partition key of rows that the relay writes, so it must not name those of anything else. */
 function readLineField(kind: 'group' | 'limit', line: unknown): string {
   const pattern = new RegExp(`^${kind}#[A-Za-z0-9-]{1,64}#[\\da-f]{32}$`);
   checkField(kind, typeof line === 'string' && pattern.test(line));
-  return line as string;
+  return line;
 }
 
 function readNotificationCall({ name, id, json }: Fields): Notification {
@@ -74,10 +74,10 @@ function readKey(field: string, text: unknown): string {
 
 function readJsonField(field: string, text: unknown): string {
   checkField(field, typeof text === 'string' && tryParseJson(text) !== undefined);
-  return text as string;
+  return text;
 }
 
-function checkField(field: string, isValid: boolean): void {
+function checkField(field: string, isValid: boolean): asserts isValid {
   if (isValid) return;
   throw fatal(
     'row-malformed',

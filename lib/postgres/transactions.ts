@@ -1,4 +1,5 @@
 import { CallTracker } from '../core/invocation/call-tracker.ts';
+import { toFields } from '../core/values/fields.ts';
 import { type Database, noTransactionFailure } from './database.ts';
 import type { Waker } from './waker.ts';
 
@@ -65,7 +66,7 @@ export class Transactions<Tx> {
   call<Result>(tx: Tx, method: string, name: string, request: Promise<object>): Promise<Result> {
     // It may reject while it waits for its turn, which Node.js would report as unhandled.
     request.catch(() => {});
-    if (Object(tx) !== tx) return Promise.reject(noTransactionFailure(method, typeof tx));
+    if (toFields(tx) !== tx) return Promise.reject(noTransactionFailure(method, typeof tx));
     const earlier = this.#lastCalls.get(tx as object) ?? Promise.resolve();
     const result = earlier.then(async () => {
       const fields = await request;

@@ -1,19 +1,20 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
+import { toFields } from '../core/values/fields.ts';
 import type { Definition } from './definition.ts';
 
 /** `createHandler` of `lanekeeper/aws`, for code that has a backend and must not load the AWS SDK. */
 export function createHandlerOn(definition: Definition, backend: Backend): SqsHandler {
   const definitions: readonly unknown[] = [definition].flat();
   const [first] = definitions;
-  const create: unknown = Object(first)['~createHandler'];
+  const create: unknown = toFields(first)['~createHandler'];
   if (typeof create !== 'function')
     throw fatal(
       'definition-invalid',
       `createHandler needs the result of defineJob, defineQueue or defineConsumer, got ${describeWrongDefinition(definition)}`,
     );
-  if (definitions.length > 1 && definitions.some((each) => Object(each).kind !== 'job'))
+  if (definitions.length > 1 && definitions.some((each) => toFields(each)['kind'] !== 'job'))
     throw fatal(
       'definition-invalid',
       'only jobs can share a handler. Call createHandler for each queue and each consumer',
@@ -24,6 +25,6 @@ export function createHandlerOn(definition: Definition, backend: Backend): SqsHa
 function describeWrongDefinition(value: unknown): string {
   if (Array.isArray(value))
     return value.length === 0 ? 'an empty list' : describeWrongDefinition(value[0]);
-  const { kind, name } = Object(value);
+  const { kind, name } = toFields(value);
   return kind === 'job' ? `only the declaration of job "${name}"` : typeof value;
 }

@@ -1,6 +1,7 @@
 import type { PutEventsResultEntry } from '@aws-sdk/client-eventbridge';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { sizeLimits } from '../../core/resources/resources.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { countBytes, tryParseJson } from '../../core/values/json.ts';
 import { bindToInvocation, type ClientConfig, explainImportError, withPool } from '../clients.ts';
 import { missingResult, type Transport } from './transport.ts';
@@ -38,7 +39,7 @@ export async function loadEventBridgeTransport(config: ClientConfig): Promise<Tr
 
 /** The body of the message becomes the event's detail. It also supplies the type, the source and the trace. */
 function toEntry({ body }: OutgoingMessage) {
-  const fields: Readonly<Record<string, unknown>> = Object(tryParseJson(body));
+  const fields: Readonly<Record<string, unknown>> = toFields(tryParseJson(body));
   const readString = (name: string) => (typeof fields[name] === 'string' ? fields[name] : '');
   return {
     Detail: body,

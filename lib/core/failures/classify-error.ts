@@ -1,7 +1,8 @@
 // Classifies the errors of the user's code. classify-own-error.ts classifies those of lanekeeper's own requests.
 
+import { type Fields, toFields } from '../values/fields.ts';
 import { type Classification, classifyFailure, classifyOwnError } from './classify-own-error.ts';
-import { type ErrorFields, listErrors } from './error-chain.ts';
+import { listErrors } from './error-chain.ts';
 import { Failure, type FailureFacts, isFailure, transient, unavailable } from './failure.ts';
 import { describeError } from './failure-text.ts';
 import { isNetworkError, showsOutage } from './outages.ts';
@@ -52,11 +53,11 @@ function toFailure(error: unknown, classify: ClassifyError | undefined): Failure
   const [message, details] = [describeError(error), { cause: error }];
   if (chosen === 'outage' || errors.some(showsOutage))
     return unavailable('outage', message, { ...details, facts: describeConnection(errors) });
-  return transient(isNotFound(Object(error)) ? 'not-found' : 'handler-threw', message, details);
+  return transient(isNotFound(toFields(error)) ? 'not-found' : 'handler-threw', message, details);
 }
 
 /** `fetch` says only "fetch failed". Its cause knows what went wrong, and the host unless the connection dropped. */
-function describeConnection(errors: readonly ErrorFields[]): FailureFacts {
+function describeConnection(errors: readonly Fields[]): FailureFacts {
   const findText = (...fields: string[]) =>
     errors
       .flatMap((error) => fields.map((field) => error[field]))
@@ -82,7 +83,7 @@ function addCause(failure: Failure, error: unknown): Failure {
 }
 
 /** A missing object may appear soon, because a replica lags or the reader was faster than the writer. */
-function isNotFound({ name, code, $metadata }: ErrorFields): boolean {
+function isNotFound({ name, code, $metadata }: Fields): boolean {
   const hasNotFoundCode = [name, code].some((text) => text === 'NoSuchKey' || text === 'NotFound');
-  return hasNotFoundCode || Object($metadata).httpStatusCode === 404;
+  return hasNotFoundCode || toFields($metadata)['httpStatusCode'] === 404;
 }

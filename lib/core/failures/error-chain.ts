@@ -1,5 +1,4 @@
-/** The fields that errors of Node, of the AWS SDK and of other libraries may have. */
-export type ErrorFields = Readonly<Record<string, unknown>>;
+import type { Fields } from '../values/fields.ts';
 
 /** The fields in which an error keeps the errors that led to it. */
 const causeFields: readonly string[] = [
@@ -21,7 +20,7 @@ const causeFields: readonly string[] = [
 const maxErrors = 20;
 
 /** Returns the error itself, then its causes, then theirs, and so on. Each is listed once, even in a cycle. */
-export function listErrors(error: unknown): readonly ErrorFields[] {
+export function listErrors(error: unknown): readonly Fields[] {
   const found = new Set([error].filter(isObject));
   // This loop also visits the errors that it adds.
   for (const fields of found)
@@ -30,5 +29,4 @@ export function listErrors(error: unknown): readonly ErrorFields[] {
   return [...found];
 }
 
-const isObject = (value: unknown): value is ErrorFields =>
-  typeof value === 'object' && value !== null;
+const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;

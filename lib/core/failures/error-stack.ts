@@ -1,4 +1,5 @@
-import { type ErrorFields, listErrors } from './error-chain.ts';
+import type { Fields } from '../values/fields.ts';
+import { listErrors } from './error-chain.ts';
 import type { Failure } from './failure.ts';
 
 /** These limits keep a log line to a few KB. */
@@ -21,7 +22,7 @@ export function formatStack({ cause }: Failure): string | undefined {
   }
 }
 
-function formatFrames({ name, code, message, stack }: ErrorFields): string {
+function formatFrames({ name, code, message, stack }: Fields): string {
   const hasCode = code !== undefined && /^[\w.-]{1,64}$/.test(String(code));
   // A stack begins with the message, whose lines may look like frames.
   const text = String(stack).replace(`: ${message}\n`, '\n');

@@ -3,6 +3,7 @@
  * of `job.writeFile` does, and then looks like an error of the user's SDK client. But only an outage of our requests may
  * delay work without a limit, so we mark their errors.
  */
+import { toFields } from '../values/fields.ts';
 import { type Failure, type FailureDetails, transient } from './failure.ts';
 
 /** `Symbol.for` gives two copies of this library the same symbol. */
@@ -10,7 +11,7 @@ const mark = Symbol.for('lanekeeper.ownError');
 
 /** Marks an error as that of lanekeeper's own request, and returns it. */
 export function markAsOwn<Thrown>(error: Thrown): Thrown {
-  Reflect.defineProperty(Object(error), mark, { value: true });
+  Reflect.defineProperty(toFields(error), mark, { value: true });
   return error;
 }
 

@@ -14,7 +14,8 @@ export function withPorts(lambdaContext: Context, ports: Ports): Context {
 }
 
 /** On Lambda there are none. */
-export const findPorts = (lambdaContext: Context): Ports => Object(lambdaContext)[portsField] ?? {};
+export const findPorts = (lambdaContext: Context & { readonly [portsField]?: Ports }): Ports =>
+  lambdaContext?.[portsField] ?? {};
 
 export const findClock = (lambdaContext: Context): Clock =>
   findPorts(lambdaContext).clock ?? systemClock;

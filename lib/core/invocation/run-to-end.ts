@@ -58,6 +58,8 @@ function createReads(): SignalReads {
 }
 
 /** For a context that the user's code passes back to us. Reads of the result don't count as reads of that code. */
-export function unwatch<Context>(context: Context): Context {
-  return Object(context)[unwatchedField] ?? context;
+export function unwatch<Context>(
+  context: Context & { readonly [unwatchedField]?: Context },
+): Context {
+  return context?.[unwatchedField] ?? context;
 }

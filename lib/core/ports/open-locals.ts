@@ -14,6 +14,7 @@ export interface OpenLocal {
  */
 export function getOpenLocals(): OpenLocal[] {
   const field = Symbol.for('lanekeeper.openLocals');
-  Object(globalThis)[field] ??= [];
-  return Object(globalThis)[field];
+  const globals: object & { [field]?: OpenLocal[] } = globalThis;
+  globals[field] ??= [];
+  return globals[field];
 }

@@ -146,7 +146,8 @@ function countKeyBytes(value: PrimaryKey[string]): number {
   return isBytes(value) ? value.length : countBytes(String(value));
 }
 
-export const isKeyType = (type: string): boolean => ['string', 'number', 'binary'].includes(type);
+export const isKeyType = (type: unknown): type is KeyAttribute['type'] =>
+  type === 'string' || type === 'number' || type === 'binary';
 
 /** Returns a key's values as DynamoDB's JSON has them, sorted by name. So equal keys give equal lists. */
 export function listKeyValues(key: PrimaryKey): readonly string[] {

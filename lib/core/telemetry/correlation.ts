@@ -33,8 +33,9 @@ function getWorkStorage(): AsyncLocalStorage<{
   readonly body: string | undefined;
 }> {
   const field = Symbol.for('lanekeeper.currentWork');
-  Object(globalThis)[field] ??= new AsyncLocalStorage();
-  return Object(globalThis)[field];
+  const globals: object & { [field]?: ReturnType<typeof getWorkStorage> } = globalThis;
+  globals[field] ??= new AsyncLocalStorage();
+  return globals[field];
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   parseJsonNumber,
   parseNumber,
 } from './dynamodb-number.ts';
+import { toFields } from './fields.ts';
 import { countBytes, isBytes, isWellFormed, mapValues } from './json.ts';
 import type { ValueFormat } from './values.ts';
 
@@ -48,7 +49,7 @@ export type RowSet = ReadonlySet<string> | ReadonlySet<Numeric> | ReadonlySet<Ui
 
 /** Reads the tag, because `instanceof` misses the sets of another realm. */
 export const isSet = (value: unknown): value is RowSet =>
-  Object(value)[Symbol.toStringTag] === 'Set';
+  toFields(value)[Symbol.toStringTag] === 'Set';
 
 type Fields = Readonly<Record<string, RowValue | undefined>>;
 

@@ -3,3 +3,6 @@ export type Fields = Readonly<Record<PropertyKey, unknown>>;
 
 /** Lets you read the fields of any value. `null` and `undefined` have none, and an object is returned as it is. */
 export const toFields = (value: unknown): Fields => Object(value);
+
+/** Unlike `Number.isFinite`, this tells the compiler. */
+export const isFiniteNumber = (value: unknown): value is number => Number.isFinite(value);

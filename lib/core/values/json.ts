@@ -1,3 +1,5 @@
+import { toFields } from './fields.ts';
+
 /** A value that `JSON.stringify` and `JSON.parse` leave unchanged. */
 export type Json =
   | string
@@ -42,7 +44,7 @@ export const isBytes = (value: unknown): value is Uint8Array =>
 
 /** `instanceof` alone misses the promises of another realm, such as those of Node's modules under Jest. */
 export const isPromise = (value: unknown): value is Promise<unknown> =>
-  value instanceof Promise || Object(value)[Symbol.toStringTag] === 'Promise';
+  value instanceof Promise || toFields(value)[Symbol.toStringTag] === 'Promise';
 
 /** Whether UTF-8 can carry a text. It can't if `slice` has cut a character such as an emoji in half. */
 export const isWellFormed = (text: string): boolean => !/[\ud800-\udfff]/u.test(text);

@@ -5,6 +5,7 @@ import { settingFailure } from '../../core/failures/failure.ts';
 import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { formatDuration } from '../../core/time.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { aliasFailure, findImportedAlias } from '../access/keys.ts';
 import type { FunctionOptions } from '../lambda/function-options.ts';
 import type {
@@ -113,7 +114,7 @@ function listTimeoutRules(path: string, timeout: number): Rule[] {
 
 /** lanekeeper's own `minutes(2)` is a number, and is easily taken for CDK's `Duration.minutes(2)`. */
 function checkDuration(setting: string, value: unknown): void {
-  if (value === undefined || 'toMilliseconds' in Object(value)) return;
+  if (value === undefined || 'toMilliseconds' in toFields(value)) return;
   throw settingFailure(
     `${setting} must be a Duration of aws-cdk-lib, such as Duration.minutes(2), got ${JSON.stringify(value)}`,
   );

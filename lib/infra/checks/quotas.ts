@@ -11,6 +11,7 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { assertRules } from '../../core/resources/queue-limits.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { countBytes, mapValues } from '../../core/values/json.ts';
 import { formatTemplateValue, readEnvironment } from '../template-values.ts';
 
@@ -77,7 +78,7 @@ export function addRoleSizeCheck(role: iam.IRole, stack: Stack): void {
     );
     // Generated ARNs have 100 characters or more, so this estimate is low rather than high.
     const { length } = JSON.stringify(documents, (_, value) =>
-      /^(Ref$|Fn::)/.test(Object.keys(Object(value)).join())
+      /^(Ref$|Fn::)/.test(Object.keys(toFields(value)).join())
         ? formatTemplateValue(value, (id) => 'x'.repeat(id?.startsWith('AWS::') ? 8 : 100))
         : value,
     );

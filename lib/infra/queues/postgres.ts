@@ -3,6 +3,7 @@
 import { Duration, aws_events as events, Stack } from 'aws-cdk-lib';
 import { settingFailure } from '../../core/failures/failure.ts';
 import type { Duration as Interval } from '../../core/time.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { wakeUpGroup } from '../../postgres/waker.ts';
 import { admitService } from '../access/grants.ts';
 import type { OutsideTarget } from '../access/resources.ts';
@@ -56,7 +57,7 @@ function describeOutsideTarget(
     if ('topicArn' in target && mayBeFifo(target, target.topicName))
       return { kind: 'topic', arn: target.topicArn, key: target.masterKey };
   }
-  const actual = Object(target).node?.path ?? JSON.stringify(target);
+  const actual = toFields(toFields(target)['node'])['path'] ?? JSON.stringify(target);
   throw settingFailure(
     `targets.${name} must be a queue, a FIFO topic or an event bus, got ${actual}. Import an existing one with a from method of its class, such as Queue.fromQueueArn`,
   );

@@ -2,6 +2,7 @@ import { fatal } from '../../core/failures/failure.ts';
 import { checkKeyText, type GroupId, isName, type JobId, sha256 } from '../../core/ids.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { type Duration, days } from '../../core/time.ts';
+import { type Fields, toFields } from '../../core/values/fields.ts';
 import type { JobState } from '../row/job-row.ts';
 
 /**
@@ -86,7 +87,7 @@ export function resolveGroup(jobName: string, settings: unknown): Group | undefi
 /** @throws Failure `setting-invalid` or `setting-unknown` */
 export function resolveLimit(jobName: string, settings: unknown): Limit | undefined {
   if (settings === undefined) return undefined;
-  const limit: LimitSettings<unknown> = Object(settings);
+  const limit: LimitSettings<unknown> = toFields(settings);
   const { key, name = jobName, concurrency = maxConcurrency, rate } = limit;
   if (limit.concurrency === undefined && rate === undefined)
     throw invalidSetting(jobName, 'limit', 'an object with concurrency, rate or both', settings);
@@ -97,11 +98,11 @@ export function resolveLimit(jobName: string, settings: unknown): Limit | undefi
     const rule = `an integer from 1 to ${maxConcurrency}`;
     throw invalidSetting(jobName, 'limit.concurrency', rule, concurrency);
   }
-  const interval = rate === undefined ? undefined : findInterval(jobName, Object(rate));
+  const interval = rate === undefined ? undefined : findInterval(jobName, toFields(rate));
   return { ...limit, name, concurrency, interval };
 }
 
-function findInterval(jobName: string, { count, per }: NonNullable<Limit['rate']>): number {
+function findInterval(jobName: string, { count, per }: Fields): number {
   if (!isPositiveInteger(count))
     throw invalidSetting(
       jobName,
@@ -119,7 +120,8 @@ function checkLineName(jobName: string, setting: string, name: unknown): void {
     throw invalidSetting(jobName, setting, '1 to 64 letters, digits and dashes', name);
 }
 
-const isPositiveInteger = (value: number) => Number.isSafeInteger(value) && value >= 1;
+const isPositiveInteger = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && Number(value) >= 1;
 
 function invalidSetting(jobName: string, setting: string, rule: string, value: unknown) {
   const got = typeof value === 'number' ? value : (JSON.stringify(value) ?? typeof value);

@@ -1,4 +1,5 @@
 import { type Failure, fatal } from '../../core/failures/failure.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { isBytes } from '../../core/values/json.ts';
 import type { Bytes } from '../candidates.ts';
 
@@ -37,7 +38,7 @@ async function* joinCharacters(
 
 function toIterable(data: Bytes | AsyncIterable<Bytes>): Iterable<Bytes> | AsyncIterable<Bytes> {
   if (typeof data === 'string' || isBytes(data)) return [data];
-  if (Symbol.asyncIterator in Object(data) || Symbol.iterator in Object(data)) return data;
+  if (Symbol.asyncIterator in toFields(data) || Symbol.iterator in toFields(data)) return data;
   throw notBytesFailure(data);
 }
 

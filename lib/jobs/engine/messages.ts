@@ -4,7 +4,8 @@
 import { createEnvelope, type Envelope, type StoredEvent } from '../../core/cloud-event.ts';
 import { type GroupId, type JobId, sha256, toMessageGroupId } from '../../core/ids.ts';
 import type { OutgoingMessage } from '../../core/ports/sender.ts';
-import { elapsed, type Instant, seconds } from '../../core/time.ts';
+import { elapsed, type Instant, isInstant, seconds } from '../../core/time.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import type { JobRow, JobState } from '../row/job-row.ts';
 
@@ -50,7 +51,7 @@ export function createWakeUp({ id, wakeAt }: WakeUp, now: Instant): OutgoingMess
 
 /** Returns `undefined` for any other message. */
 export function parseWakeUp(body: string): WakeUp | undefined {
-  const { id, wakeAt } = Object(tryParseJson(body));
-  const isValid = typeof id === 'string' && /^[\w-]{1,128}$/.test(id) && Number.isFinite(wakeAt);
+  const { id, wakeAt } = toFields(tryParseJson(body));
+  const isValid = typeof id === 'string' && /^[\w-]{1,128}$/.test(id) && isInstant(wakeAt);
   return isValid ? { id: id as JobId, wakeAt } : undefined;
 }

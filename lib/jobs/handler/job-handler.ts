@@ -17,6 +17,7 @@ import { assertRules, jobLimitRules } from '../../core/resources/queue-limits.ts
 import { durations } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { add, addDuration, elapsed, min, seconds } from '../../core/time.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { emitEnding } from '../attempt/telemetry.ts';
 import { maxCrashes } from '../constants.ts';
 import { describeJobs } from '../definition/deployed-jobs.ts';
@@ -88,7 +89,7 @@ function createCommandProcessor(
 
 /** Returns how often the job of a command has crashed since it last made progress. */
 function countCrashes(command: Command | Failure | undefined): number {
-  return Number(Object(command).data?.crashes) || 0;
+  return Number(toFields(toFields(command)['data'])['crashes']) || 0;
 }
 
 /**

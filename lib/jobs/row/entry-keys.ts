@@ -1,3 +1,5 @@
+import type { JobRow, JobState } from './job-row.ts';
+
 /** The key of an *entry*: the row by which a job waits in the line of a group or limit. */
 export type EntryKey = { readonly pk: string; readonly sk: string };
 
@@ -11,3 +13,9 @@ export function ticketKey(line: string, ticket: number): EntryKey {
 export const parseTicket = ({ sk }: EntryKey): number => Number(sk.slice(entryPrefix.length));
 
 export const isGroupLine = (line: string): boolean => line.startsWith('group#');
+
+/** An entry has a copy of its job's state. */
+export const isEntry = (row: object): row is { readonly job: JobState } => 'job' in row;
+
+/** Submissions need no field that row-format.ts packs. Not unpacking keeps that code out of every queue's bundle. */
+export const asJob = (row: object) => row as JobRow;

@@ -27,18 +27,25 @@ type PackedEvent = Pick<StoredEvent, 'time' | 'trace' | 'traceState'> & {
 
 type PackedResult = Omit<ObjectInfo, 'key'> & { readonly path: string };
 
+/** The fields that are stored in another form. A damaged row may have `null` for an event or the result. */
+interface PackedFields {
+  readonly events?: PackedEvent[];
+  readonly result?: PackedResult;
+  readonly progress?: unknown;
+}
+
 type Identity = Readonly<Record<'id' | 'incarnation', string>>;
 
 /** Restores a row's packed events and result, and leaves out its key. It doesn't check the row: malformed-rows.ts does. */
 export function unpackJob({ pk: _pk, sk: _sk, ...row }: Row): JobRow {
-  const job = row as unknown as JobRow;
-  const { events, result, progress } = row;
+  const job = row as unknown as JobRow & PackedFields;
+  const { events, result, progress }: PackedFields = job;
   return {
     ...job,
     ...(Array.isArray(events) && {
-      events: events.map((event) => unpackEvent(job, Object(event))),
+      events: events.map((event) => unpackEvent(job, { ...event })),
     }),
-    ...(result !== undefined && { result: unpackResult(job, Object(result)) }),
+    ...(result !== undefined && { result: unpackResult(job, { ...result }) }),
     ...(typeof progress === 'string' && { progress: tryParseJson(progress) ?? null }),
   };
 }

@@ -6,7 +6,14 @@
 import type { JobId } from '../../core/ids.ts';
 import type { Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
-import { type EntryKey, isGroupLine, parseTicket, ticketKey } from '../row/entry-keys.ts';
+import {
+  asJob,
+  type EntryKey,
+  isEntry,
+  isGroupLine,
+  parseTicket,
+  ticketKey,
+} from '../row/entry-keys.ts';
 import type { JobRow, JobState } from '../row/job-row.ts';
 import { requireSameJob } from './same-job.ts';
 
@@ -79,9 +86,6 @@ function assignPlaces(jobs: readonly JobRow[]): ReadonlyMap<JobId, Place> {
   return places;
 }
 
-/** Submissions need no field that row-format.ts packs. Not unpacking keeps that code out of every queue's bundle. */
-export const asJob = (row: object) => row as JobRow;
-
 /** Returns the job whose row a write creates. */
 export function findCreatedJob(write: Write): JobRow | undefined {
   const isCreation =
@@ -95,5 +99,5 @@ const listCreatedJobs = (writes: readonly Write[]): readonly JobRow[] =>
 /** Returns the job whose row or entry a write creates. */
 export function findSubmittedJob(write: Write): JobState | undefined {
   if (write.table !== tables.jobs || write.kind !== 'put') return undefined;
-  return findCreatedJob(write) ?? Object(write.fields).job;
+  return findCreatedJob(write) ?? (isEntry(write.fields) ? write.fields.job : undefined);
 }

@@ -9,6 +9,7 @@ import {
 import { tables } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import type { RowScalar, RowSet } from '../../core/values/dynamodb-json.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { isSchema, type Schema } from '../../core/values/schema.ts';
 import type { Jsonable } from '../../core/values/values.ts';
 
@@ -126,7 +127,7 @@ export type KeyOf<T, Part extends 'pk' | 'sk' = 'pk' | 'sk'> = T extends Table
   ? { readonly [Field in TypeOf<T, Part> & keyof StoredOf<T>]: StoredOf<T>[Field] }
   : { readonly [Field in Part]: string };
 
-export const isTable = (value: unknown): value is Table => Object(value).kind === 'table';
+export const isTable = (value: unknown): value is Table => toFields(value)['kind'] === 'table';
 
 const settingNames = {
   name: true,
@@ -140,7 +141,7 @@ const isText = (name: unknown): name is string => typeof name === 'string' && na
 
 function resolveKey(setting: string, key: unknown): KeyAttribute {
   if (isText(key)) return { name: key, type: 'string' };
-  const { name, type } = Object(key);
+  const { name, type } = toFields(key);
   if (isText(name) && isKeyType(type)) return { name, type };
   throw settingFailure(
     `${setting} must be the name of a string attribute, or { name, type } with the type 'number' or 'binary', got ${JSON.stringify(key)}`,

@@ -1,12 +1,13 @@
 import { fatal } from '../../core/failures/failure.ts';
+import { toFields } from '../../core/values/fields.ts';
 import type { FaultTarget, KnownNames } from './faults.ts';
 
 export function checkFaultTarget(target: FaultTarget, names: KnownNames | undefined): void {
   if (names !== undefined && target.functionName !== undefined)
     checkKnownName('function', target.functionName, names.functions);
   for (const field of ['worker', 'nth', 'step']) {
-    const value = Object(target)[field] ?? 1;
-    if (!Number.isInteger(value) || value < 1)
+    const value = toFields(target)[field] ?? 1;
+    if (!Number.isInteger(value) || Number(value) < 1)
       throw fatal('fault-invalid', `a fault's ${field} is counted from 1, got ${value}`);
   }
 }

@@ -1,5 +1,6 @@
-import type { Row, Write } from '../../core/ports/store.ts';
+import type { Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
+import { type Fields, toFields } from '../../core/values/fields.ts';
 
 /**
  * A named place in the work of a function.
@@ -68,10 +69,10 @@ export function findCommitPoints(writes: readonly Write[]): readonly FaultPoint[
     ({ kind, key }) => kind === 'put' && String(key['sk']).startsWith('slot#'),
   );
   if (takesSlot) return ['grant', 'commit'];
-  return [...findJobPoints(Object(write.set), write.remove), 'commit'];
+  return [...findJobPoints(toFields(write.set), write.remove), 'commit'];
 }
 
-function findJobPoints(fields: Row, removed: readonly string[] = []): readonly FaultPoint[] {
+function findJobPoints(fields: Fields, removed: readonly string[] = []): readonly FaultPoint[] {
   if ('expiredAt' in fields) return ['expire'];
   const status = String(fields['status']);
   if (status === 'running') return ['claim'];

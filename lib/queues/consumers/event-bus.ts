@@ -4,6 +4,7 @@ import { fatal } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { outageError } from '../../core/ports/commit.ts';
 import { busConsumerName, targets } from '../../core/resources/resources.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import { createHandlerOn } from '../create-handler.ts';
 import { defineQueue } from '../define-queue.ts';
@@ -19,7 +20,7 @@ export function eventBusHandler(backend: Backend): SqsHandler {
     name: busConsumerName,
     parse: (body) => body,
     async handle({ id, groupId, body }) {
-      if (isReplayForOthers(busConsumerName, Object(tryParseJson(body)))) return undefined;
+      if (isReplayForOthers(busConsumerName, toFields(tryParseJson(body)))) return undefined;
       const [result] = await backend.sender.send(targets.bus, [{ id, groupId, body }]);
       if (result?.kind === 'sent') return undefined;
       if (result?.kind === 'refused')

@@ -1,4 +1,5 @@
 import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { formatError } from '../operations/format.ts';
 import type { Shell } from './command.ts';
 import { splitAndIndent } from './format.ts';
@@ -51,7 +52,7 @@ export function reportError(
 }
 
 function describeCommandError(commandName: string, error: unknown) {
-  const code = isFailure(error) ? error.code : String(Object(error).name ?? 'Error');
+  const code = isFailure(error) ? error.code : String(toFields(error)['name'] ?? 'Error');
   const text = formatError(error);
   if (code === 'usage-wrong')
     return { code, text: `${text} (see "lanekeeper ${commandName} --help")` };

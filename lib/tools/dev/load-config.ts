@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { fatal } from '../../core/failures/failure.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { type Config, defineConfig } from '../../plan/config/config.ts';
 import { findFile } from '../../plan/entries.ts';
 import type { Wrap } from '../../queues/wrap.ts';
@@ -63,7 +64,7 @@ export async function loadWrap(
 async function importDefault(file: URL): Promise<unknown> {
   const { default: exported } = await importFile(file);
   // The default export of a file that was compiled to CommonJS is the object with all its exports.
-  return Object(exported).__esModule ? Object(exported).default : exported;
+  return toFields(exported)['__esModule'] ? toFields(exported)['default'] : exported;
 }
 
 async function importFile(file: URL): Promise<{ readonly default?: unknown }> {

@@ -98,8 +98,9 @@ function answerChecks(checks: ProjectCalls): void {
   process.on('message', async (message: ServerMessage) => {
     if (message.kind !== 'check') return;
     const { id, method, args } = message;
-    const answer = await encodeAnswer(() =>
-      Reflect.apply(Object(checks[method]), checks, decode<[]>(args)),
+    const check = checks[method];
+    const answer = await encodeAnswer(
+      () => check && Reflect.apply(check, checks, decode<[]>(args)),
     );
     send({ kind: 'checked', id, answer });
   });

@@ -12,6 +12,7 @@ import { onAbort } from '../../core/invocation/on-abort.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import { addDuration, type Duration, formatDuration, seconds } from '../../core/time.ts';
 import { escapeControlCharacters } from '../../core/values/control-characters.ts';
+import { toFields } from '../../core/values/fields.ts';
 import type { Topology } from '../../plan/topology.ts';
 import { formatError } from '../operations/format.ts';
 import type { Database, JobChecks } from '../operations/source.ts';
@@ -213,9 +214,11 @@ function onMessage<Kind extends WorkerMessage['kind']>(
   kind: Kind,
   listener: (message: Extract<WorkerMessage, { kind: Kind }>) => void,
 ): () => void {
+  const hasKind = (message: unknown): message is Extract<WorkerMessage, { kind: Kind }> =>
+    toFields(message)['kind'] === kind;
   const filter = (data: unknown): void => {
-    const { lanekeeper: message } = Object(data);
-    if (message?.kind === kind) listener(message);
+    const { lanekeeper: message } = toFields(data);
+    if (hasKind(message)) listener(message);
   };
   child.on('message', filter);
   return () => child.off('message', filter);

@@ -9,6 +9,7 @@ import {
 } from '@aws-sdk/client-cloudwatch';
 import type { MonitoringSettings } from '../../aws/settings.ts';
 import { isFailure } from '../../core/failures/failure.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import { listSubscriptions, readTopic } from './check-targets.ts';
 import type { DoctorContext } from './context.ts';
@@ -162,7 +163,7 @@ export function checkLatestAction(
   const [latest] = actions.toSorted((a, b) => Number(b.Timestamp) - Number(a.Timestamp));
   const { HistorySummary = '', HistoryData = '' } = latest ?? {};
   if (!HistorySummary.startsWith('Failed')) return [];
-  const reason = Object(tryParseJson(HistoryData)).error ?? HistorySummary;
+  const reason = toFields(tryParseJson(HistoryData))['error'] ?? HistorySummary;
   const command = formatAwsCommand('cloudwatch set-alarm-state', {
     'alarm-name': alarm.id,
     'state-value': 'ALARM',

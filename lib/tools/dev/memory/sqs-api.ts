@@ -1,9 +1,11 @@
 // The part of SQS's JSON protocol that a producer needs (API reference, SendMessage and SendMessageBatch).
+
 import { randomUUID } from 'node:crypto';
 import * as v from 'valibot';
 import { fatal, isFailure } from '../../../core/failures/failure.ts';
 import { md5 } from '../../../core/ids.ts';
 import { seconds } from '../../../core/time.ts';
+import { toFields } from '../../../core/values/fields.ts';
 import { mapValues, tryParseJson } from '../../../core/values/json.ts';
 import type { MemoryQueue } from '../../../local/sqs/fifo-queue.ts';
 import { isEqualInConstantTime } from '../../constant-time.ts';
@@ -55,7 +57,7 @@ async function runAction(services: MemoryServices, token: string, request: Reque
       `lanekeeper dev answers only SQS's SendMessage and SendMessageBatch, got ${action}. For the rest of AWS, start it with --endpoint and an emulator`,
     );
   const input = tryParseJson(await request.text());
-  const queue = findQueueByUrl(services, token, String(Object(input).QueueUrl));
+  const queue = findQueueByUrl(services, token, String(toFields(input)['QueueUrl']));
   return action.endsWith('Batch') ? sendBatch(queue, input) : sendMessage(queue, input);
 }
 

@@ -8,6 +8,7 @@ import {
 import { type Connection, createClientConfig } from '../../../aws/clients.ts';
 import { type ConstructResources, hasJobs } from '../../../aws/settings.ts';
 import { fatal, isFailure } from '../../../core/failures/failure.ts';
+import { toFields } from '../../../core/values/fields.ts';
 import { tryParseJson } from '../../../core/values/json.ts';
 import { DiagnosticHttpHandler, explainAccessError } from '../../doctor/access-errors.ts';
 
@@ -80,5 +81,5 @@ export function parseStackOutputs(address: string, outputs: readonly Output[]): 
 }
 
 function isConstructResources(value: unknown): value is ConstructResources {
-  return ['tables', 'bucket', 'targets', 'mappings'].every((field) => field in Object(value));
+  return ['tables', 'bucket', 'targets', 'mappings'].every((field) => field in toFields(value));
 }

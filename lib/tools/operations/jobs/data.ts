@@ -1,4 +1,5 @@
 import type { JobId } from '../../../core/ids.ts';
+import { toFields } from '../../../core/values/fields.ts';
 import { type Json, tryParseJson } from '../../../core/values/json.ts';
 import { stepValueKey } from '../../../jobs/candidates.ts';
 import { readStoredInput } from '../../../jobs/engine/stored-input.ts';
@@ -61,5 +62,8 @@ function listSavedValues(job: JobRow): readonly (readonly [string, SpanData])[] 
 
 /** A job that was cancelled at once has the reason only in its event. */
 function findCancelReason({ status, events, cancelReason }: JobRow): string | undefined {
-  return cancelReason ?? (status === 'cancelled' ? Object(events.at(-1)?.data).reason : undefined);
+  const { reason } = toFields(events.at(-1)?.data);
+  return (
+    cancelReason ?? (status === 'cancelled' && typeof reason === 'string' ? reason : undefined)
+  );
 }

@@ -4,6 +4,7 @@ import type { FailureText } from '../../../core/failures/failure-text.ts';
 import type { Row, Store } from '../../../core/ports/store.ts';
 import { tables } from '../../../core/resources/resources.ts';
 import type { Instant } from '../../../core/time.ts';
+import { toFields } from '../../../core/values/fields.ts';
 import { historyKey } from '../../../jobs/engine/history.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { listRecords } from '../../../jobs/row/records.ts';
@@ -82,7 +83,7 @@ export async function readAttemptFailures(
   const rows = await readHistory(store, job, 'failure#');
   const failures = rows.map(({ generation, failure, stack }) => ({
     generation: Number(generation),
-    failure: Object(failure),
+    failure: { code: '', message: '', facts: {}, ...toFields(failure) },
     stack: typeof stack === 'string' ? stack : undefined,
   }));
   return failures.sort((a, b) => a.generation - b.generation);

@@ -4,6 +4,7 @@ import type { JobId } from '../../../core/ids.ts';
 import type { Row, RowQuery, Store } from '../../../core/ports/store.ts';
 import { dueIndex, errorsIndex, tables } from '../../../core/resources/resources.ts';
 import type { Instant } from '../../../core/time.ts';
+import { toFields } from '../../../core/values/fields.ts';
 import { type DuePartition, listDueKeys } from '../../../jobs/engine/due.ts';
 import { type ErrorPartition, listErrorKeys } from '../../../jobs/row/errors.ts';
 import { parseJobId } from '../../../jobs/row/job-row.ts';
@@ -43,7 +44,7 @@ export async function readDue(
   const toItem = (row: Row): DueItem => ({
     id: parseJobId(row),
     dueAt: Number(row['dueAt']) as Instant,
-    line: Object(row['entry']).pk,
+    line: toFields(row['entry'])['pk']?.toString(),
     isRetrying: row['errorAt'] !== undefined,
   });
   const query = { index: dueIndex.index, limit };
@@ -61,7 +62,7 @@ export async function readErrors(
   const toItem = (row: Row): ErrorItem => ({
     id: parseJobId(row),
     errorAt: Number(row['errorAt']) as Instant,
-    errorId: String(Object(row['error']).id),
+    errorId: String(toFields(row['error'])['id']),
   });
   const descending = partition !== 'retrying';
   const query = { index: errorsIndex.index, limit: perShard, startAt: since, descending };

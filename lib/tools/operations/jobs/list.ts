@@ -9,6 +9,7 @@ import {
   parseJobName,
   shards,
 } from '../../../core/resources/resources.ts';
+import { toFields } from '../../../core/values/fields.ts';
 import { formatLine } from '../../../jobs/definition/line-settings.ts';
 import { type DuePartition, listDueKeys } from '../../../jobs/engine/due.ts';
 import { formatListKey } from '../../../jobs/engine/job-writes.ts';
@@ -160,7 +161,7 @@ async function readPositions(
     const most = error === undefined ? count : itemsPerShard.failures;
     const rows = await queryRows(store, { index: index.index, pk, ...range, limit: most });
     const positions = rows
-      .filter((row) => error === undefined || Object(row['error']).id === error)
+      .filter((row) => error === undefined || toFields(row['error'])['id'] === error)
       .slice(0, count)
       .map((row): Position => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
       .sort(compare);

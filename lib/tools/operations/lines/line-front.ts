@@ -3,9 +3,10 @@
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
 import type { Instant } from '../../../core/time.ts';
+import { toFields } from '../../../core/values/fields.ts';
 import { maxConcurrency } from '../../../jobs/definition/line-settings.ts';
 import { parseHolder, slotPrefix } from '../../../jobs/lines/line.ts';
-import { entryPrefix } from '../../../jobs/row/entry-keys.ts';
+import { asJob, entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { queryRows } from '../jobs/indexes.ts';
 import { requireJob } from '../jobs/rows.ts';
@@ -53,7 +54,7 @@ export async function readWaiting(
 ): Promise<LineFront['waiting']> {
   const entries = await queryRows(store, { pk: line, prefix: entryPrefix, limit: most + 1 });
   return cutOff(
-    entries.map(({ job }) => Object(job) as JobRow),
+    entries.map(({ job }) => asJob(toFields(job))),
     most,
   );
 }
