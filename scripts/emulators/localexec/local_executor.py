@@ -85,6 +85,7 @@ class LocalExecutor(RuntimeExecutor):
         self.sandbox = None
         self.env = {}
         self.log_lines = []
+        self.reported_lines = 0
         self.lock = threading.Lock()
 
     def start(self, env_vars):
@@ -125,15 +126,18 @@ class LocalExecutor(RuntimeExecutor):
         with self.lock:
             if self.sandbox is None or not self.sandbox.is_alive:
                 self._load()
-            start, first_line = time.time(), len(self.log_lines)
+            start = time.time()
             is_error, body = self._run_invocation(payload)
             milliseconds = (time.time() - start) * 1000
             time.sleep(0.005)  # The last log lines arrive through another pipe.
+            # These include the lines that the module has printed while it loaded.
+            lines = self.log_lines[self.reported_lines :]
+            self.reported_lines += len(lines)
             return InvocationResult(
                 payload["invoke-id"],
                 body.encode(),
                 is_error,
-                self._format_log(payload["invoke-id"], self.log_lines[first_line:], milliseconds),
+                self._format_log(payload["invoke-id"], lines, milliseconds),
             )
 
     def _run_invocation(self, payload):
