@@ -72,6 +72,8 @@ export interface ConstructResources {
   readonly bucket: string;
   readonly targets: NameMap;
   readonly mappings: NameMap;
+  /** The entries of `LANEKEEPER_LOG_GROUPS`. */
+  readonly logGroups?: NameMap;
   /** The entries of `LANEKEEPER_JOBS`. A `QueueFunction` has none. */
   readonly jobs?: NameMap;
   /** The value of `LANEKEEPER_CATALOG`. */
@@ -112,7 +114,7 @@ export function resolveTargets(
 }
 
 export function resolveMappings(settings: DoctorSettings): NameMap {
-  return settings.mappings ?? readOptionalNameMap(environmentVariables.mappings);
+  return settings.mappings ?? readOptionalNameMap(environmentVariables.mappings, process.env);
 }
 
 export function resolveJobs(
@@ -156,8 +158,8 @@ const isLimit = (value: unknown): boolean => isFiniteNumber(value) && value > 0;
 const hasAllLimits = (value: unknown): value is FunctionLimits =>
   limitNames.every((name) => isLimit(toFields(value)[name]));
 
-function readOptionalNameMap(variable: string): NameMap {
-  return process.env[variable] === undefined ? {} : readNameMap(variable, process.env);
+export function readOptionalNameMap(variable: string, env: EnvironmentVariables): NameMap {
+  return env[variable] === undefined ? {} : readNameMap(variable, env);
 }
 
 function readNameMap(variable: string, env: EnvironmentVariables): NameMap {

@@ -66,6 +66,11 @@ export function adaptBundling(bundling: nodejs.BundlingOptions): nodejs.Bundling
   return { ...bundling, bundleAwsSDK: false, externalModules };
 }
 
+/** Returns the log group that gets a function's lines. LocalStack ignores `LoggingConfig`, and uses the default. */
+export function findLogGroupName({ functionName, logGroup }: lambda.Function): string {
+  return readEmulator() === 'localstack' ? `/aws/lambda/${functionName}` : logGroup.logGroupName;
+}
+
 /**
  * The functions of a `Lanekeeper` publish events, so on an emulator their bundles need the client for SNS.
  * @throws Failure `package-missing`

@@ -11,7 +11,7 @@ import { grantStatements } from './access/resources.ts';
 import { checkQueueFunctionProps } from './checks/check-props.ts';
 import { addRules, listKeyRules } from './checks/existing-resources.ts';
 import { checkQueueSenders } from './checks/queue-senders.ts';
-import { adaptToEmulator } from './emulator.ts';
+import { adaptToEmulator, findLogGroupName } from './emulator.ts';
 import { createAlarms, listWorkerNames } from './monitoring/alarms.ts';
 import { explainMissingAlarms, isMonitored } from './monitoring/settings.ts';
 import { addResourcesOutput } from './output.ts';
@@ -84,6 +84,7 @@ export class QueueFunction extends Construct {
       bucket: '',
       targets: { [id]: worker.queue.queueUrl },
       mappings: { [id]: worker.mapping.eventSourceMappingId },
+      logGroups: { [id]: findLogGroupName(worker.function) },
     });
   }
 

@@ -11,6 +11,8 @@ export interface CatalogQueue extends Pick<PlannedQueue, 'name' | 'jobs'> {
   readonly kind: Exclude<PlannedQueue['kind'], 'timer'>;
   /** Its URL, ARN or name in SQS. */
   readonly address: string;
+  /** That of its function. @default it has no function, or the deployment doesn't tell */
+  readonly logGroup?: string | undefined;
 }
 
 export interface CatalogJob {

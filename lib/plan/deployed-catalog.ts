@@ -2,6 +2,7 @@ import {
   type EnvironmentVariables,
   malformedVariableFailure,
   type NameMap,
+  readOptionalNameMap,
   resolveTargets,
 } from '../aws/settings.ts';
 import type { Backend, DeployedJob } from '../core/ports/backend.ts';
@@ -24,7 +25,8 @@ export async function readDeployedCatalog(
   const addresses = env[environmentVariables.targets] ? resolveTargets({}, env) : {};
   const published = env[environmentVariables.catalog];
   const jobs = published ? parseCatalogJobs(published) : await inferJobs(backend, env, addresses);
-  return { jobs, queues: listQueues(addresses, jobs) };
+  const logGroups = readOptionalNameMap(environmentVariables.logGroups, env);
+  return { jobs, queues: listQueues(addresses, jobs, logGroups) };
 }
 
 /**
@@ -62,14 +64,15 @@ function inferJob(name: string, { limit }: DeployedJob = {}): CatalogJob {
 }
 
 /** Jobs that share a queue each have a target with its address. One more target has the queue's own name. */
-function listQueues(addresses: NameMap, jobs: readonly CatalogJob[]): readonly CatalogQueue[] {
+function listQueues(addresses: NameMap, jobs: readonly CatalogJob[], logGroups: NameMap) {
   const byAddress = new Map<string, CatalogQueue>();
   for (const [target, address] of Object.entries(addresses)) {
     if (!isReadQueue(target, address)) continue;
     const { kind, name } = parseTargetName(target);
     const isJob = kind === 'job' && jobs.some((job) => job.name === name);
     const known = byAddress.get(address) ?? { name, kind, address, jobs: [] };
-    byAddress.set(address, isJob ? { ...known, jobs: [...known.jobs, name] } : { ...known, name });
+    const added = isJob ? { jobs: [...known.jobs, name] } : { name };
+    byAddress.set(address, { ...known, ...added, logGroup: logGroups[target] ?? known.logGroup });
   }
   return [...byAddress.values()];
 }

@@ -30,6 +30,15 @@ describe('the catalog of a deployment', () => {
     });
   });
 
+  it('has the log group of each function, also of one that jobs share', async () => {
+    const logGroups = { 'job-mails': 'a', 'queue-webhooks': 'c', Orders: 'd' };
+    const env = { LANEKEEPER_TARGETS, LANEKEEPER_LOG_GROUPS: JSON.stringify(logGroups) };
+
+    const { queues } = await readDeployedCatalog(onAws(), env);
+
+    expect(queues.map(({ logGroup }) => logGroup)).toEqual(['a', undefined, 'c', 'd']);
+  });
+
   it('takes the names and limits of jobs from the variables of the timer if none is published', async () => {
     const jobs = { welcome: 'limit=smtp concurrency=3' };
     const env = { LANEKEEPER_TARGETS, LANEKEEPER_JOBS: JSON.stringify(jobs) };

@@ -2,6 +2,7 @@ import { RemovalPolicy, Stack, aws_sns as sns } from 'aws-cdk-lib';
 import { Annotations, Match } from 'aws-cdk-lib/assertions';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { adaptBundling } from '../../lib/infra/emulator.ts';
+import { formatValue } from './permissions.ts';
 import {
   createLanekeeper,
   createStack,
@@ -38,6 +39,18 @@ describe('a stack for an emulator', () => {
     template.resourceCountIs('Custom::S3AutoDeleteObjects', 0);
     template.hasResource('AWS::S3::Bucket', { DeletionPolicy: bucketPolicy });
     expectInfo(stack, `Built for ${emulator}, without monitoring`);
+  });
+
+  it.each([
+    ['ministack', /^\w+FunctionLogs$/],
+    ['localstack', /^\/aws\/lambda\/\w+Function$/],
+  ])('names the log group to which %s writes', (emulator, name) => {
+    setVariables(emulator);
+
+    const [output] = Object.values(synthesizeWorker({}).template.findOutputs('*'));
+
+    const { logGroups } = JSON.parse(formatValue(output?.['Value']));
+    expect(Object.values(logGroups)).toEqual([expect.stringMatching(name)]);
   });
 
   it('has no alarms for a QueueFunction either', () => {

@@ -108,6 +108,8 @@ export const environmentVariables = {
   targets: 'LANEKEEPER_TARGETS',
   /** The ids of the event source mappings, for `lanekeeper doctor`. */
   mappings: 'LANEKEEPER_MAPPINGS',
+  /** JSON that tells the command line the log group of each function, by the target name of its queue. */
+  logGroups: 'LANEKEEPER_LOG_GROUPS',
   /** JSON that tells the relay, the timer and the sweeper the deployed jobs, with their retentions and limits. */
   jobs: 'LANEKEEPER_JOBS',
   /** JSON that tells the command line and the console the jobs, with their groups, limits, notifications and schedules. */

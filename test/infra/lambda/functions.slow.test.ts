@@ -178,6 +178,7 @@ describe('the outputs of a stack', () => {
       bucket: '',
       targets: { Orders: 'OrdersWorkerMessagesQueue' },
       mappings: { Orders: 'OrdersWorkerMapping' },
+      logGroups: { Orders: 'OrdersWorkerFunctionLogs' },
     });
   });
 
@@ -185,6 +186,10 @@ describe('the outputs of a stack', () => {
     expect(readOutputs('Test')).toMatchObject({
       resources: {
         targets: { 'consumer-audit': 'ConsumerauditMessagesQueue' },
+        logGroups: {
+          'job-copy': 'JobcopyFunctionLogs',
+          'consumer-audit': 'ConsumerauditFunctionLogs',
+        },
         jobs: { copy: 'defaults' },
       },
       alternatives: ['Test/Orders', 'Test/Refunds'],

@@ -54,7 +54,7 @@ describe('lanekeeper build', () => {
 
     await runCli(['build'], { cwd });
 
-    const { tables, topics, queues, functions, callers } = readManifest();
+    const { tables, topics, queues, functions, callers, commandLine } = readManifest();
     expect([tables, topics, queues, functions].map(Object.keys)).toEqual([
       ['messages'],
       [],
@@ -62,6 +62,9 @@ describe('lanekeeper build', () => {
       ['queue-orders'],
     ]);
     expect(callers).toEqual({ environment: {}, statements: [] });
+    expect(commandLine.environment['LANEKEEPER_LOG_GROUPS']).toBe(
+      `{"queue-orders":"/aws/lambda/\${functions.queue-orders.name}"}`,
+    );
   });
 
   it('bundles a container, and describes it apart from the functions', async () => {
@@ -69,8 +72,9 @@ describe('lanekeeper build', () => {
 
     await runCli(['build'], { cwd });
 
-    const { functions, containers } = readManifest();
+    const { functions, containers, commandLine } = readManifest();
     expect(Object.keys(functions)).toEqual([]);
+    expect(commandLine.environment['LANEKEEPER_LOG_GROUPS']).toBe('{}');
     expect(containers['queue-orders']?.environment['LANEKEEPER_QUEUE']).toBe(
       `\${queues.queue-orders.url}`,
     );
