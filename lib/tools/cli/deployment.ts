@@ -6,7 +6,6 @@ import { overrideBackend } from '../../core/ports/backend.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { readDeployedCatalog } from '../../plan/deployed-catalog.ts';
 import { requireRegion } from '../doctor/access-errors.ts';
-import { formatLogsUrl } from '../operations/aws/logs-url.ts';
 import { SqsQueueAdmin } from '../operations/aws/queue-admin.ts';
 import { formatCount } from '../operations/format.ts';
 import { MeteredStore } from '../operations/metered-store.ts';
@@ -72,7 +71,7 @@ async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<S
   await configureSdk(env, options);
   let construct: string | undefined;
   if (options.stack !== undefined) {
-    const { tables, bucket, targets, jobs, catalog, monitoring } = await readStack(
+    const { tables, bucket, targets, jobs, catalog, logGroups, monitoring } = await readStack(
       shell,
       options.stack,
       options.endpoint,
@@ -84,6 +83,7 @@ async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<S
     // These variables may describe another deployment, whose retentions must never apply to this one.
     env[environmentVariables.jobs] = jobs ? JSON.stringify(jobs) : '';
     env[environmentVariables.catalog] = catalog ? JSON.stringify(catalog) : '';
+    env[environmentVariables.logGroups] = JSON.stringify(logGroups ?? {});
   } else if (env[environmentVariables.targets]) {
     const targets = await loadNames(resolveTargets({}, env), () => onAws().bucket);
     env[environmentVariables.targets] = JSON.stringify(targets);
@@ -102,7 +102,6 @@ async function readAlarms(construct: string) {
 async function createSource(env: Shell['env'], options: DeploymentOptions): Promise<Source> {
   const backend = onAws({ observe: () => {} });
   const flags = ['stack', 'region', 'endpoint'] as const;
-  const location = { region: await requireRegion(), stack: options.stack };
   return {
     kind: 'deployment',
     // Without a stack, the bucket is the one resource that stands for the whole deployment.
@@ -111,7 +110,7 @@ async function createSource(env: Shell['env'], options: DeploymentOptions): Prom
     queues: new SqsQueueAdmin(),
     catalog: await readDeployedCatalog(backend, env),
     commandOptions: flags.flatMap((flag) => (options[flag] ? [`--${flag}`, options[flag]] : [])),
-    formatLogsUrl: env['AWS_ENDPOINT_URL'] ? undefined : (queue) => formatLogsUrl(queue, location),
+    aws: { region: await requireRegion(), endpoint: env['AWS_ENDPOINT_URL'] },
   };
 }
 

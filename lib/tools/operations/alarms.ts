@@ -20,6 +20,13 @@ const explanations: Readonly<Record<string, readonly Alert['kind'][]>> = {
 export const readFiringAlarms = (source: Source) =>
   readSection(async () => found((await source.readAlarms?.()) ?? []));
 
+/** A function that fails outside the user's handler records nothing in the tables, so only an alarm can report it. */
+export function describeBlindSpot({ kind, readAlarms }: Source): string | undefined {
+  if (readAlarms !== undefined) return undefined;
+  const log = kind === 'dev' ? 'the output of "lanekeeper dev"' : "the function's log";
+  return `No alarms are known here, so some failures, such as a middleware that throws, show only in ${log}.`;
+}
+
 /**
  * Reports each firing alarm that none of the `alerts` explains, so that the overview is never calm while somebody is paged.
  *

@@ -54,5 +54,10 @@ export function listItems<Item>(section: Section<readonly Item[]>): readonly Ite
   return section.kind === 'failed' ? [] : section.value;
 }
 
+/** Returns undefined for a section that has failed, so the caller must report that failure itself. */
+export function getValue<Value>(section: Section<Value>): Value | undefined {
+  return section.kind === 'failed' ? undefined : section.value;
+}
+
 export const countItems = (section: Section<readonly unknown[]>): Section<number> =>
   mapSection(section, ({ length }) => length);

@@ -19,8 +19,8 @@ export interface Source {
   readonly checks?: JobChecks | undefined;
   /** @default PostgreSQL is not read, because the project has none, or its config is not loaded */
   readonly database?: Database | undefined;
-  /** Returns the address of the logs of a job's queue. @default they are not in CloudWatch */
-  readonly formatLogsUrl?: ((queue: string) => string) | undefined;
+  /** Where its resources are. Only an emulator needs an endpoint. @default they belong to `dev` */
+  readonly aws?: { readonly region: string; readonly endpoint?: string | undefined } | undefined;
   /** @default there are no alarms, or their names are unknown */
   readonly readAlarms?: (() => Promise<readonly FiringAlarm[]>) | undefined;
 }

@@ -75,6 +75,7 @@ export async function startRunningStack(
     queues: new SqsQueueAdmin(),
     catalog: await readDeployedCatalog(backend, env),
     commandOptions: ['--stack', 'shop'],
+    aws: { region: 'us-east-1', endpoint },
     checks: createJobChecks(jobs),
   };
   return {

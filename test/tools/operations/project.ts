@@ -90,6 +90,7 @@ export function startProject(settings: LocalSettings<never, 'manual'> = {}) {
     kind: 'deployment',
     name: 'shop',
     commandOptions: ['--stack', 'shop'],
+    readAlarms: async () => [],
   };
   const settle = () => local.clock.advance(seconds(2));
   const read = (key: string, job: Job = payout) => readJob(source, createJobId(job.name, key));

@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, minutes } from '../../../lib/index.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
-import { formatLogsUrl } from '../../../lib/tools/operations/aws/logs-url.ts';
 import { createCli } from '../../support/cli.ts';
 import { payout, startProject } from './project.ts';
 
@@ -44,10 +43,7 @@ describe('lanekeeper jobs show', () => {
     expect(stdout).toMatch(/Retried from a step +which forgot the earlier run of reserve\n/);
   });
 
-  it.each([
-    ['shop', 'smalljobs'],
-    [undefined, 'small-jobs'],
-  ])('links to the logs of its function, with --stack %s', async (stack, filter) => {
+  it('links to the logs of its function, also if it shares that with other jobs', async () => {
     const mail = defineJob({
       name: 'mail',
       input: v.null(),
@@ -56,14 +52,16 @@ describe('lanekeeper jobs show', () => {
     });
     const { local, source } = startProject({ jobs: [mail] });
     const { id } = await local.jobs.submit(mail, { key: 'a', input: null });
+    const queues = source.catalog.queues.map((queue) => ({ ...queue, logGroup: queue.name }));
     const lanekeeper = createCli({
       ...source,
-      formatLogsUrl: (queue) => formatLogsUrl(queue, { region: 'eu-west-1', stack }),
+      catalog: { ...source.catalog, queues },
+      aws: { region: 'eu-west-1' },
     });
 
     const { stdout } = await lanekeeper(`jobs show ${id}`);
 
-    expect(stdout).toMatch(new RegExp(`\nlogs +https://.*region=eu-west-1#.*3D${filter}\n`));
+    expect(stdout).toMatch(/\nlogs +https:.*region=eu-west-1#.*\/small-jobs\/log-events\n/);
   });
 });
 

@@ -3,6 +3,7 @@ import type { Instant } from '../../../core/time.ts';
 import { countBytes } from '../../../core/values/json.ts';
 import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { locateLog } from '../aws/logs.ts';
 import { describeAwaitedEvent } from '../events.ts';
 import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
 import { blocksGroup } from '../lines/group-lines.ts';
@@ -67,7 +68,7 @@ export async function describeJob(
     parent: job.parent?.id,
     limit: findLimit(job),
     facts: listFacts(job, now),
-    logsUrl: source.formatLogsUrl?.(queue?.name ?? job.name),
+    logsUrl: locateLog(source, queue?.logGroup)?.url,
     waterfall: buildWaterfall(job, now),
     children,
     changes: listChanges(job),

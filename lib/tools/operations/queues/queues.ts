@@ -1,9 +1,10 @@
-import type { QueueDescription } from '../../../core/ports/queue-admin.ts';
+import type { Mapping, QueueDescription } from '../../../core/ports/queue-admin.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
-import { found, mapSection, readSection, type Section } from '../section.ts';
+import { locateLog } from '../aws/logs.ts';
+import { found, getValue, mapSection, readSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
 import { findQueue } from './find-queue.ts';
-import type { QueueView } from './views.ts';
+import type { QueueResources, QueueView } from './views.ts';
 
 /** Reads all queues of the catalog. Each takes two requests to SQS and one to Lambda. */
 export function readQueues(source: Source): Promise<readonly QueueView[]> {
@@ -15,7 +16,7 @@ export async function readQueue(source: Source, name: string): Promise<QueueView
   return readView(source, await findQueue(source, name));
 }
 
-/** @param mayBePaused - if it returns false, the queue counts as active, and Lambda is not asked */
+/** @param mayBePaused - if it returns false, Lambda is not asked: the queue counts as active, and names no function */
 export async function readView(
   source: Source,
   queue: CatalogQueue,
@@ -29,14 +30,14 @@ export async function readView(
     description.kind === 'failed'
       ? description
       : readSection(async () => found(await read(description.value)));
-  const [deadLetters, reading] = await Promise.all([
+  const [deadLetters, mappings] = await Promise.all([
     readFurther(({ deadLetterQueue }) => countDeadLetters(source, deadLetterQueue)),
-    readFurther(async (value) =>
-      mayBePaused(value) ? readPauseState(source, value.arn) : 'active',
-    ),
+    readFurther(async (value) => (mayBePaused(value) ? queues.listMappings(value.arn) : undefined)),
   ]);
   const messages = mapSection(description, ({ waiting, inFlight }) => ({ waiting, inFlight }));
-  return { ...queue, messages, deadLetters, reading };
+  const reading = mapSection(mappings, (all) => (all ? findPauseState(all) : 'active'));
+  const resources = listResources(source, queue, getValue(description), getValue(mappings));
+  return { ...queue, messages, deadLetters, reading, resources };
 }
 
 /** Includes the dead letters that are hidden because somebody is listing them. */
@@ -46,8 +47,25 @@ async function countDeadLetters({ queues }: Source, deadLetterQueue: string | un
   return waiting + inFlight;
 }
 
-async function readPauseState({ queues }: Source, arn: string) {
-  const mappings = await queues.listMappings(arn);
+function findPauseState(mappings: readonly Mapping[]) {
   if (mappings.length === 0) return 'unmapped';
   return mappings.every(({ state }) => state.startsWith('Disabl')) ? 'paused' : 'active';
+}
+
+function listResources(
+  source: Source,
+  { address, logGroup }: CatalogQueue,
+  description: QueueDescription | undefined,
+  mappings: readonly Mapping[] = [],
+): QueueResources | undefined {
+  if (source.aws === undefined) return undefined;
+  // A dead-letter queue is in the account and region of its queue, so their addresses differ only in the name.
+  const deadLetterName = description?.deadLetterQueue?.split(':').at(-1);
+  const functions = mappings.map(({ functionArn }) => functionArn.replace(/.*:function:/, ''));
+  return {
+    queue: address,
+    deadLetterQueue: deadLetterName && address.replace(/[^/:]+$/, deadLetterName),
+    function: functions.join(', ') || undefined,
+    log: locateLog(source, logGroup),
+  };
 }

@@ -3,6 +3,7 @@
 import type { Instant } from '../../../core/time.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import type { Failing } from '../../../queues/failure-rows.ts';
+import type { Log } from '../aws/logs.ts';
 import type { Section } from '../section.ts';
 import type { MessageAction } from './failing-messages.ts';
 
@@ -14,6 +15,17 @@ export interface QueueView extends CatalogQueue {
   readonly deadLetters: Section<number | null>;
   /** `unmapped` means that no Lambda function reads it, so it can't be paused. */
   readonly reading: Section<'active' | 'paused' | 'unmapped'>;
+  /** The queues of `dev` have none. */
+  readonly resources: QueueResources | undefined;
+}
+
+/** Where a queue and its function are. A part is undefined if it doesn't exist, or the deployment doesn't tell it. */
+export interface QueueResources {
+  /** Both queues are URLs, unless `LANEKEEPER_TARGETS` has an ARN. */
+  readonly queue: string;
+  readonly deadLetterQueue: string | undefined;
+  readonly function: string | undefined;
+  readonly log: Log | undefined;
 }
 
 /** A row of the overview. */

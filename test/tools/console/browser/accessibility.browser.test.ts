@@ -96,6 +96,23 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     expect(await findProblems(page)).toEqual([]);
   });
 
+  it('the way from the overview of a deployment without alarms to a log', async () => {
+    const source = { ...scene.readOnly.getSource(), readAlarms: undefined };
+    const page = await open({ ...scene.readOnly, getSource: () => source }, 'overview');
+    await page.getByText('No alarms are known here').waitFor();
+    const problems = await findProblems(page);
+
+    await page.getByRole('link', { name: 'Open its queue' }).click();
+    await page.getByRole('heading', { level: 1, name: 'Queues' }).waitFor();
+    await page.getByRole('link', { name: 'webhooks', exact: true }).click();
+    await page.getByText(/^aws logs tail \S+webhooks\S+ --region eu-central-1 /).waitFor();
+
+    expect(await page.getByRole('link', { name: 'Open its logs' }).getAttribute('href')).toMatch(
+      /region=eu-central-1#.*webhooks/,
+    );
+    expect([...problems, ...(await findProblems(page))]).toEqual([]);
+  });
+
   it('lanekeeper dev, and a job with a very long key', async () => {
     await using ownScene = await startScene();
     const key = 'x'.repeat(120);

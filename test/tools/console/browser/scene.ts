@@ -39,11 +39,19 @@ export async function startScene() {
   });
   await causeProblems(local, market);
 
-  const { queues } = dev.getSource();
+  const { queues, catalog } = dev.getSource();
+  const place = { account: '123456789012', region: 'eu-central-1' };
   const deployment: Source = {
     ...dev.getSource(),
     kind: 'deployment',
     name: 'payouts-prod',
+    catalog: {
+      ...catalog,
+      queues: catalog.queues.map((queue) => ({
+        ...queue,
+        logGroup: `payouts-prod-LanekeeperQueue${queue.name}FunctionLogs5E1F0A7C-x3Tq9LmZp2Rk`,
+      })),
+    },
     queues: {
       ...queues,
       async describe(address) {
@@ -52,8 +60,9 @@ export async function startScene() {
       },
     },
     commandOptions: ['--stack', 'payouts-prod'],
+    aws: { region: place.region },
+    readAlarms: async () => [],
   };
-  const place = { account: '123456789012', region: 'eu-central-1' };
   const sources = {
     readOnly: { getSource: () => deployment, canWrite: false, ...place },
     writable: { getSource: () => deployment, canWrite: true, ...place },

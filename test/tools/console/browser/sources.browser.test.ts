@@ -60,6 +60,21 @@ describe('a deployment on an emulator', () => {
     });
   });
 
+  it('leads from a job to the URLs of its queue and its dead-letter queue', async () => {
+    const payouts = getPayouts();
+    await payouts.submit('located', {}, { status: 'succeeded' });
+    const page = await openTab();
+    await page.goto(payouts.readOnlyUrl + payouts.toJobPage('located'));
+
+    await page.getByRole('link', { name: 'Open its queue' }).click();
+    await page.getByRole('heading', { name: 'Resources' }).waitFor();
+
+    expect(await page.getByRole('definition').allTextContents()).toEqual([
+      expect.stringMatching(/^http.*payout\.fifo$/),
+      expect.stringMatching(/^http.*payout-dead\.fifo$/),
+    ]);
+  });
+
   it('cancels many jobs only after their number is typed', async () => {
     const payouts = getPayouts();
     const keys = ['many-1', 'many-2'];

@@ -18,22 +18,20 @@ export function Command({ action, preview }: { action: Action; preview: Preview 
           it with <code>--write</code>.
         </p>
       )}
-      {command && (
-        <div class="command">
-          <CommandText command={command} />
-          <CopyButton text={command} />
-        </div>
-      )}
+      {command && <CommandLine command={command} />}
     </>
   );
 }
 
 /** Each word is an element, so that no line breaks at the dash of an option. */
-function CommandText({ command }: { command: string }) {
+export function CommandLine({ command }: { command: string }) {
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: a long command scrolls, which the keyboard can do only with the focus
-    <pre tabIndex={0}>
-      {command.split(/( )/).map((word) => (word === ' ' ? word : <span>{word}</span>))}
-    </pre>
+    <div class="command">
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard needs the focus to scroll a long command */}
+      <pre tabIndex={0}>
+        {command.split(/( )/).map((word) => (word === ' ' ? word : <span>{word}</span>))}
+      </pre>
+      <CopyButton text={command} />
+    </div>
   );
 }

@@ -6,6 +6,7 @@ import { CopyButton } from '../components/copy-button.tsx';
 import { Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
+import { useSource } from '../shell/source.ts';
 
 const columns: readonly Column<JobChange>[] = [
   {
@@ -22,6 +23,7 @@ const columns: readonly Column<JobChange>[] = [
 
 export function ChangesCard({ details }: { details: JobDetails }) {
   const { job, parent, limit, logsUrl, changes, refusedWrites } = details;
+  const queue = useSource().catalog.queues.find(({ jobs }) => jobs.includes(job.name));
   const refused = listItems(refusedWrites);
   const rows = [...changes, ...refused].sort((a, b) => a.time - b.time);
   return (
@@ -35,6 +37,7 @@ export function ChangesCard({ details }: { details: JobDetails }) {
         {parent && <a href={toAddress({ kind: 'job', id: parent })}>Open its parent</a>}
         {job.group && <a href={toAddress({ kind: 'group', ...job.group })}>Open its group</a>}
         {limit && <a href={toAddress({ kind: 'limit', ...limit })}>Open its limit</a>}
+        {queue && <a href={toAddress({ kind: 'queue', name: queue.name })}>Open its queue</a>}
         {logsUrl && (
           <a href={logsUrl} target="_blank" rel="noreferrer">
             Open its logs

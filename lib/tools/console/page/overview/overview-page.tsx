@@ -9,17 +9,24 @@ import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
+import { useSource } from '../shell/source.ts';
 import { usePoll } from '../use-poll.ts';
 import { Alerts } from './alerts.tsx';
 
 export function OverviewPage() {
+  const { kind } = useSource();
   const poll = usePoll('overview', () => readBody(api.overview.$get()));
   return (
     <>
       <Title text={poll.answer && !poll.error ? summarizeAlerts(poll.answer.data) : 'Overview'} />
       <Loaded poll={poll}>
-        {({ alerts, jobs, queues }) => (
+        {({ alerts, blindSpot, jobs, queues }) => (
           <>
+            {blindSpot && (
+              <p class="intro">
+                {blindSpot} {kind === 'deployment' && <a href="queues">Open its queue.</a>}
+              </p>
+            )}
             {alerts.length > 0 && <Alerts alerts={alerts} />}
             <div class="columns">
               {jobs.length > 0 && (

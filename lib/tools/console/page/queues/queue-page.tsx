@@ -11,6 +11,7 @@ import { DeadLetters } from './dead-letters.tsx';
 import { FailingMessagesIfAny, useFailingMessages } from './failing-messages.tsx';
 import { QueueButton } from './queue-button.tsx';
 import { SendButton } from './send-button.tsx';
+import { ResourcesCard } from './resources-card.tsx';
 
 export function QueuePage() {
   const { name = '' } = useQuery<'name'>();
@@ -42,6 +43,7 @@ export function QueuePage() {
             <FailingMessagesIfAny poll={failing} />
             <WaitingMessages name={name} failing={failing.answer?.data} />
             <DeadLetters queue={name} count={queue.deadLetters} />
+            <ResourcesCard resources={queue.resources} />
           </>
         )}
       </Loaded>
