@@ -4,6 +4,7 @@ import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, minutes, permanent, transient } from '../../lib/index.ts';
 import { createApi } from '../../lib/tools/console/routes.ts';
 import { applyMessageAction } from '../../lib/tools/operations/queues/failing-messages.ts';
+import { arn } from '../infra/company-stacks.ts';
 import { findUnneededGrants } from '../project/aws-rules/grants.ts';
 import { type AccessRequest, findRefused, toRoleArn } from '../project/aws-rules/iam.ts';
 import { readOperatorPolicies, recordCalls } from '../project/aws-rules/operator.ts';
@@ -98,6 +99,10 @@ it("allows the calls of the console's pages and actions in the operator's polici
   await act('queue', { kind: 'redrive', queue: 'mails', until: Number.MAX_SAFE_INTEGER });
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
   await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });
+
+  // `aws logs tail`, which the queue's page shows, makes this call.
+  const logGroup = arn('logs', `log-group:${stack.prefix}-mails:*`);
+  looks.push({ action: 'logs:FilterLogEvents', resource: logGroup });
 
   const { toLook, toAct } = readOperatorPolicies({ prefix: stack.prefix });
   const looker = { principal: toRoleArn('Looker'), statements: toLook, requests: looks };

@@ -42,6 +42,10 @@ function listRequests(stack: string): (readonly [action: string, arn: string])[]
     ...list('SNS::Topic').map(
       ([, { Properties }]) => ['sns:Publish', arn('sns', Properties.TopicName)] as const,
     ),
+    ...list('Logs::LogGroup').map(([id]) => {
+      const name = generateName(stack, id, 512);
+      return ['logs:FilterLogEvents', arn('logs', `log-group:${name}:*`)] as const;
+    }),
     ...list('Lambda::Function').map(([id]) => {
       const name = generateName(stack, id, 64);
       return ['lambda:UpdateEventSourceMapping', arn('lambda', `function:${name}`)] as const;
