@@ -1,6 +1,6 @@
 // Follows "Get started" and "Test on LocalStack". The emulator is MiniStack, unless TEST_EMULATOR is localstack.
 
-import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
@@ -79,16 +79,17 @@ describe('the project that lanekeeper init writes, on the oldest Node that it al
     );
 
     expect(output).toContain('Tests  1 passed (1)');
-    expect(await readFunctionLogs(emulator)).toContain('messages in this batch: 1');
+    expect(await readLogOfOrders(project, emulator)).toContain('messages in this batch: 1');
   });
 });
 
-/** MiniStack prints the output of functions in its own log. LocalStack has it only in CloudWatch Logs. */
-async function readFunctionLogs({ endpoint, logFile }: Emulator): Promise<string> {
-  if (emulatorName === 'ministack') return readFileSync(logFile, 'utf8');
+/** Reads the log group that `lanekeeper status orders` names. */
+async function readLogOfOrders(project: TempProject, { endpoint }: Emulator): Promise<string> {
+  const status = await project.shell(
+    `npx --no-install lanekeeper status orders --stack shop --endpoint ${endpoint}`,
+  );
+  const logGroupName = /^log group +(\S+)$/m.exec(status)?.[1];
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
   const logs = new CloudWatchLogs({ endpoint, region: 'us-east-1', credentials });
-  const { logGroups = [] } = await logs.describeLogGroups({});
-  const pages = logGroups.map(({ logGroupName }) => logs.filterLogEvents({ logGroupName }));
-  return JSON.stringify(await Promise.all(pages));
+  return JSON.stringify(await logs.filterLogEvents({ logGroupName }));
 }
