@@ -331,7 +331,8 @@ describe('a config with only a queue', () => {
   it('tells the command line of its queue', () => {
     const text = JSON.stringify(queueStack().template.findOutputs('*')).replaceAll('\\', '');
 
-    expect(text.match(/"queue-orders":/g)).toHaveLength(2);
+    // Its URL, its mapping and its log group.
+    expect(text.match(/"queue-orders":/g)).toHaveLength(3);
   });
 
   it('gets a standard queue with fifo: false, and refuses settings for jobs', () => {
