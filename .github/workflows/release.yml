@@ -30,7 +30,8 @@ jobs:
           node-version: 24
           package-manager-cache: false
       - run: npm run release:check
-      - run: npm ci
+      # The install script of the package `node` downloads a binary that the lockfile does not cover.
+      - run: npm ci --ignore-scripts
       # The first version is published by hand, before its tag is pushed.
       - id: published
         run: echo "version=$(npm view ".@${GITHUB_REF_NAME#v}" version)" >> "$GITHUB_OUTPUT"

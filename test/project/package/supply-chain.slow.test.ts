@@ -74,6 +74,14 @@ describe('a command that a page or a message suggests', () => {
   });
 });
 
+describe('the job that publishes', () => {
+  it('runs no install script, which could download code that the lockfile does not cover', () => {
+    const workflow = readFileSync('.github/workflows/release.yml', 'utf8');
+
+    expect(workflow.match(/\bnpm (ci|i|install)\b.*/g)).toEqual(['npm ci --ignore-scripts']);
+  });
+});
+
 describe('CONTRIBUTING.md', () => {
   it('lists the licences of all packages that users install', () => {
     const [, documentedLicences = ''] = /is under: (.*)\.$/m.exec(page) ?? [];
