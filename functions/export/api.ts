@@ -127,7 +127,10 @@ function describeJob(job: JobView<unknown>) {
   if (status === 'running') return { id, status, progress: job.progress };
   if (status === 'succeeded') return { id, status, data: job.output };
   if (status !== 'failed') return { id, status };
-  return { id, status, failure: { code: job.failure.code, message: job.failure.message } };
+  const { code, message, expected } = job.failure;
+  if (expected) return { id, status, failure: { code, message } };
+  // Any other error may quote a secret, such as a URL with its password.
+  return { id, status, failure: { code: 'internal-error', message: 'the export has failed' } };
 }
 
 function respond(statusCode: number, body: object, extraHeaders = {}): ApiResponse {

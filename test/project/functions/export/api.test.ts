@@ -3,7 +3,7 @@ import { permanent, seconds } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { getCallerPrefix } from '../../../../functions/export/api.ts';
-import { exportJob } from '../../../../functions/export/job.ts';
+import { createExportJob, exportJob } from '../../../../functions/export/job.ts';
 import { log } from '../../../../functions/lambda.ts';
 import { type ApiRequest, createApiEvent, sendRequest as send } from './requests.ts';
 
@@ -91,6 +91,19 @@ describe('the API', () => {
     });
     await expectError(getResult, 410, 'no-result', 'failed');
     expect(await send(cancel)).toMatchObject({ status: 200, body: { status: 'cancelled' } });
+  });
+
+  it('hides the error of an export that failed unexpectedly', async () => {
+    await local[Symbol.asyncDispose]();
+    local = await startLocal({ jobs: [createExportJob('secret-folder')] });
+    await send(submit);
+    await local.runUntilIdle();
+
+    expect((await send(getStatus)).body).toEqual({
+      id: expect.any(String),
+      status: 'failed',
+      failure: { code: 'internal-error', message: 'the export has failed' },
+    });
   });
 
   it('cancels a queued export at once, and accepts the request again', async () => {
