@@ -1,8 +1,8 @@
-import { Stack } from 'aws-cdk-lib';
+import { aws_lambda as lambda, Stack } from 'aws-cdk-lib';
 import { expect, it } from 'vitest';
 import { readOperatorPolicies } from '../../project/aws-rules/operator.ts';
 import { arn, env } from '../company-stacks.ts';
-import { createApp, createLanekeeper, toTemplate } from '../stacks.ts';
+import { createApp, createLanekeeper, defineEmptyJob, toTemplate } from '../stacks.ts';
 
 const suffix = '-1A2B3C4D5E6F';
 
@@ -46,16 +46,20 @@ function listRequests(stack: string): (readonly [action: string, arn: string])[]
       const name = generateName(stack, id, 512);
       return ['logs:FilterLogEvents', arn('logs', `log-group:${name}:*`)] as const;
     }),
-    ...list('Lambda::Function').map(([id]) => {
-      const name = generateName(stack, id, 64);
-      return ['lambda:UpdateEventSourceMapping', arn('lambda', `function:${name}`)] as const;
-    }),
+    ...list('Lambda::Function').flatMap(([id]) => listFunctionRequests(stack, id)),
   ];
 }
 
+function listFunctionRequests(stack: string, id: string) {
+  const resource = arn('lambda', `function:${generateName(stack, id, 64)}`);
+  return ['UpdateEventSourceMapping', 'GetFunctionConfiguration', 'GetFunctionRecursionConfig'].map(
+    (action) => [`lambda:${action}`, resource] as const,
+  );
+}
+
 function isAllowed(stack: string, [action, resource]: readonly [string, string]): boolean {
-  const { toLook, toAct } = readOperatorPolicies({ stack });
-  return [...toLook, ...toAct].some(({ Action, Resource, Condition }) => {
+  const { toLook, toAct, toCheck } = readOperatorPolicies({ stack });
+  return [...toLook, ...toAct, ...toCheck].some(({ Action, Resource, Condition }) => {
     const pattern = String(Condition?.['ArnLike']?.['lambda:FunctionArn'] ?? Resource);
     return (
       Action.includes(action) && new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(resource)
@@ -81,4 +85,23 @@ it("matches all resources of a stack with the operator's policies, and none of a
         stack === owner ? own : [],
       );
   }
+});
+
+it("matches the functions of nested stacks if the stack's name has up to 14 characters", () => {
+  const stack = 'My-Shop-Of-14c';
+  const scope = new Stack(createApp(), stack, { env });
+  const jobs = Array.from({ length: 31 }, (_, index) => defineEmptyJob(`job-${index}`));
+  createLanekeeper({ jobs, consumers: [], monitoring: false }, scope);
+
+  const requests = scope.node.findAll().flatMap((construct) => {
+    if (!(construct instanceof lambda.CfnFunction)) return [];
+    const nested = construct.stack;
+    if (nested.nestedStackResource === undefined) return [];
+    const name = generateName(stack, scope.getLogicalId(nested.nestedStackResource), 128);
+    return listFunctionRequests(name, nested.getLogicalId(construct));
+  });
+
+  expect(requests).toHaveLength(3 * jobs.length);
+  expect(requests.filter((request) => !isAllowed(stack, request))).toEqual([]);
+  expect(requests.filter((request) => isAllowed('My-Shop', request))).toEqual([]);
 });
