@@ -175,7 +175,7 @@ describe('lanekeeper doctor for a stack', () => {
     [
       'does not exist',
       async () => 'no-such-stack',
-      /^stack-missing: .*"no-such-stack" in us-east-1:/,
+      new RegExp(`^stack-missing: .*"no-such-stack" in us-east-1 at ${emulatorEndpoint}: .*\\.env`),
     ],
     ['has no lanekeeper output', () => createStack({ Url: 'x' }), /^stack-output-missing: /],
   ])('exits with 1 if the stack %s', async (_, getName, message) => {

@@ -38,15 +38,21 @@ export async function readStackResources(
     if (isFailure(error)) throw error;
     const region = await client.config.region().catch(() => 'no region');
     // CloudFormation has no error code for a missing stack.
-    if (error instanceof Error && /does not exist/.test(error.message)) {
-      const message = `there is no stack "${stack}" in ${region}: deploy it, or choose another stack or region`;
-      throw fatal('stack-missing', message);
-    }
+    if (error instanceof Error && /does not exist/.test(error.message))
+      throw fatal('stack-missing', describeMissingStack(stack, region, connection));
     const resource = { kind: 'stack', id: stack, names: [] } as const;
     throw explainAccessError(error, resource, 'cloudformation:DescribeStacks', region);
   } finally {
     requestHandler.destroy();
   }
+}
+
+/** An endpoint may come from `.env`, so the user may not know that an emulator has answered. */
+function describeMissingStack(stack: string, region: string, connection: Connection): string {
+  const problem = `there is no stack "${stack}" in ${region}`;
+  const endpoint = connection.endpoint ?? process.env['AWS_ENDPOINT_URL'];
+  if (!endpoint) return `${problem}: deploy it, or choose another stack or region`;
+  return `${problem} at ${endpoint}: deploy it there. To ask AWS, pass no --endpoint, and remove AWS_ENDPOINT_URL from your shell and from .env`;
 }
 
 /** The ARN of a stack has two slashes of its own. */
