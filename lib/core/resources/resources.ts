@@ -150,7 +150,7 @@ export const durations = {
   /** How long a request to AWS may make no progress. A lease outlasts the deadline by this time. */
   requestTimeout: seconds(5),
   /**
-   * The limit of Lambda since November 2026 (changelog of the AWS SDK for Go, service/lambda 1.118.0). Managed Instances
+   * The limit of Lambda since November 2026 (Lambda developer guide, "Lambda quotas"). Managed Instances
    * allow 90 minutes, so deadlines and leases come from the invocation's own remaining time.
    */
   maxFunctionTimeout: minutes(30),

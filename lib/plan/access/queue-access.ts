@@ -54,7 +54,10 @@ export function buildFunctionLimits(
   return { timeout, visibility, batchSize, maxReceiveCount, retention, margin };
 }
 
-/** Lambda demands a window for more than 10 messages, which only a standard queue allows (API reference, "BatchSize"). */
+/**
+ * Lambda demands a window for more than 10 messages (API reference, "BatchSize"). A FIFO queue allows so many only in
+ * provisioned mode, which our mappings don't use.
+ */
 export function chooseBatchingWindow(batchSize: number): Duration {
   return batchSize > 10 ? seconds(1) : zero;
 }

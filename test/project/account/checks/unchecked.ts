@@ -19,9 +19,17 @@ export const unchecked: readonly Assumption[] = [
   {
     id: 'long-timeout',
     claim: 'A function that is invoked by events may run for 30 minutes',
-    source: 'Changelog of the AWS SDK for Go, service/lambda 1.118.0',
+    source: 'Lambda developer guide, "Lambda quotas"',
     code: 'lib/core/resources/resources.ts',
     method: 'It would take longer than the whole test',
+  },
+  {
+    id: 'concurrency-above-quota',
+    claim:
+      "Lambda accepts a `MaximumConcurrency` above the account's quota, so a new account can deploy the defaults",
+    source: 'Concluded from the API reference of Lambda, "ScalingConfig", whose range is fixed',
+    code: 'lib/infra/queues/lambda-queue.ts',
+    method: 'Only an account with a low quota would show it',
   },
   {
     id: 'undelivered-events',
