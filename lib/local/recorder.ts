@@ -2,7 +2,7 @@ import type { Backend, Observer } from '../core/ports/backend.ts';
 import type { Bucket, CreateResult } from '../core/ports/bucket.ts';
 import type { Clock } from '../core/ports/clock.ts';
 import type { OutgoingMessage, SendResult } from '../core/ports/sender.ts';
-import type { CommitResult, Row, Store, Write } from '../core/ports/store.ts';
+import type { CommitResult, Row, Store, StoreWrite } from '../core/ports/store.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
 import { toFields } from '../core/values/fields.ts';
@@ -17,7 +17,7 @@ export type Effect = { readonly time: Instant; readonly actor: string } & Effect
 type EffectDetails =
   | {
       readonly kind: 'commit';
-      readonly writes: readonly Write[];
+      readonly writes: readonly StoreWrite[];
       /**
        * The row of each write before and after the commit, even if it is not visible yet. A row that was not written is
        * the same object in both.

@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
 import type { InvocationScope } from '../../lib/core/invocation/invocation-scope.ts';
-import type { Write } from '../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../lib/core/ports/store.ts';
 import type { Backend } from '../../lib/index.ts';
 import { mebibytes } from './support/fixtures.ts';
 import { type FaultProxy, startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 
 const row = (sk: string) => ({ table: 'own', key: { pk: 'scope', sk }, when: [] });
-const put = (sk: string): Write => ({ ...row(sk), kind: 'put', fields: { n: 1 } });
+const put = (sk: string): StoreWrite => ({ ...row(sk), kind: 'put', fields: { n: 1 } });
 
 const create = (count: number) => (backend: Backend, scope: InvocationScope) =>
   backend.bucket.create(`scope/${count}`, mebibytes(count), {

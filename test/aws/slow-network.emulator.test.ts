@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
-import type { Write } from '../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../lib/core/ports/store.ts';
 import { type Backend, createJobs, defineJob } from '../../lib/index.ts';
 import { mebibyte, mebibytes } from './support/fixtures.ts';
 import { startProxy } from './support/proxy.ts';
@@ -17,7 +17,7 @@ const mailJob = defineJob({
 });
 
 const metadata = { contentType: 'application/octet-stream', uploadId: 'test' };
-const put = (pk: string): Write => ({
+const put = (pk: string): StoreWrite => ({
   kind: 'put',
   table: 'own',
   key: { pk, sk: 'a' },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createFailureText } from '../../lib/core/failures/failure-text.ts';
-import type { Row, Write } from '../../lib/core/ports/store.ts';
+import type { Row, StoreWrite } from '../../lib/core/ports/store.ts';
 import { durations } from '../../lib/core/resources/resources.ts';
 import { hours, seconds } from '../../lib/core/time.ts';
 import { permanent } from '../../lib/index.ts';
@@ -58,11 +58,11 @@ const changes = {
   'notification-room': { receivedBytes: 32 * 1024 - 10 },
 } as const satisfies Record<string, Row>;
 
-const crash = (row: RunningJob) => (): Write => buildCrashWrite(row, now);
-const end = (ending: Ending) => (): Write =>
+const crash = (row: RunningJob) => (): StoreWrite => buildCrashWrite(row, now);
+const end = (ending: Ending) => (): StoreWrite =>
   buildEnding(runningJob(), ending, { now, mayLeaveOrphans: false, chooseDelay: () => seconds(1) })
     .writes[0];
-const getWrite = ({ result, transition }: Decision<string>): Write =>
+const getWrite = ({ result, transition }: Decision<string>): StoreWrite =>
   transition?.writes[0] ?? expect.fail(`no write: ${result}`);
 const operate = (action: OperatorAction, row: JobRow) => () =>
   getWrite(decideOperatorAction(action, row, now));
@@ -89,7 +89,7 @@ const sameOwner = ['incarnation', 'generation', 'status'] as const;
 const fenced = [...sameOwner, 'version'] as const;
 const afterCrash = [...unchanged, 'lease', 'crashes', 'schema'] as const;
 
-const writes: readonly [string, JobRow, () => Write, readonly (keyof typeof changes)[]][] = [
+const writes: readonly [string, JobRow, () => StoreWrite, readonly (keyof typeof changes)[]][] = [
   [
     'a claim',
     queuedJob(),
@@ -165,7 +165,7 @@ const writes: readonly [string, JobRow, () => Write, readonly (keyof typeof chan
   [
     'the timeout of a wait',
     notified,
-    () => decideWaitOutcome(notified, wait, now) as Write,
+    () => decideWaitOutcome(notified, wait, now) as StoreWrite,
     [...sameOwner, 'received'],
   ],
   [
@@ -214,7 +214,7 @@ const writes: readonly [string, JobRow, () => Write, readonly (keyof typeof chan
   [
     'the mark of a follow-up',
     unpublished,
-    () => buildMark(unpublished, { published: 1 }, { now, retention: undefined }) as Write,
+    () => buildMark(unpublished, { published: 1 }, { now, retention: undefined }) as StoreWrite,
     unchanged,
   ],
 ];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { CommitResult, Row, Write } from '../../lib/core/ports/store.ts';
+import type { CommitResult, Row, StoreWrite } from '../../lib/core/ports/store.ts';
 import { hours, seconds } from '../../lib/core/time.ts';
 import { transient } from '../../lib/index.ts';
 import type { Ending } from '../../lib/jobs/attempt/ending.ts';
@@ -50,7 +50,7 @@ async function createJobFixture() {
   const read = () => parseJobRow(row()) ?? expect.fail('the row is from a newer deployment');
   const clock = new VirtualClock(testTime(0));
   let isLosing = false;
-  const commit = async (writes: readonly Write[]): Promise<CommitResult> => {
+  const commit = async (writes: readonly StoreWrite[]): Promise<CommitResult> => {
     const committed = await store.commit(writes);
     if (!isLosing || committed.kind !== 'committed') return committed;
     isLosing = false;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
 import type { Backend } from '../../lib/core/ports/backend.ts';
-import type { Write } from '../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../lib/core/ports/store.ts';
 import { tables } from '../../lib/core/resources/resources.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import { minutes, seconds, zero } from '../../lib/core/time.ts';
@@ -21,8 +21,8 @@ import { advanceSync } from './queues.ts';
 
 const key = { pk: 'job#a', sk: 'job' };
 const inJobs = { table: tables.jobs, key, when: [] } as const;
-const setStatus = (status: string): Write => ({ ...inJobs, kind: 'update', set: { status } });
-const putRow: Write = {
+const setStatus = (status: string): StoreWrite => ({ ...inJobs, kind: 'update', set: { status } });
+const putRow: StoreWrite = {
   table: tables.messages,
   key: { pk: 'a', sk: 'row' },
   when: [],
@@ -68,7 +68,7 @@ const upload = ({ bucket }: Backend, name = 'results/a') =>
   bucket.create(name, bytes(), { contentType: 'text/plain', uploadId: 'first' });
 
 describe('the fault points of a call', () => {
-  it.each<[string, Write, readonly FaultPoint[]]>([
+  it.each<[string, StoreWrite, readonly FaultPoint[]]>([
     ['a claim', setStatus('running'), ['claim', 'commit']],
     ['the end of a wait', setStatus('queued'), ['wake', 'commit']],
     ['a step', { ...inJobs, kind: 'update', set: { 'step#a': {} } }, ['save', 'commit']],
@@ -90,7 +90,11 @@ describe('the fault points of a call', () => {
   });
 
   it('include "grant" if a waiting job takes a slot', () => {
-    const takeSlot: Write = { ...putRow, table: tables.jobs, key: { pk: 'group#a', sk: 'slot#0' } };
+    const takeSlot: StoreWrite = {
+      ...putRow,
+      table: tables.jobs,
+      key: { pk: 'group#a', sk: 'slot#0' },
+    };
 
     expect(findCommitPoints([takeSlot, setStatus('queued')])).toEqual(['grant', 'commit']);
   });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { Key, Row, Write } from '../../lib/core/ports/store.ts';
+import type { Key, Row, StoreWrite } from '../../lib/core/ports/store.ts';
 import { jobIndexes } from '../../lib/core/resources/resources.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { collect } from '../support/collect.ts';
 
 const limit = 400 * 1024;
 
-const put = (fields: Row, key: Key = { pk: 'a', sk: 'b' }): Write => ({
+const put = (fields: Row, key: Key = { pk: 'a', sk: 'b' }): StoreWrite => ({
   kind: 'put',
   table: 'own',
   key,
@@ -49,7 +49,7 @@ describe('a store in memory', () => {
 
   it('adds large integers without losing digits', async () => {
     const store = new MemoryStore({ own: {} });
-    const add = (n: number): Write => ({
+    const add = (n: number): StoreWrite => ({
       kind: 'update',
       table: 'own',
       key: { pk: 'a', sk: 'row' },
@@ -65,7 +65,7 @@ describe('a store in memory', () => {
     expect(back).toMatchObject({ row: { n: Number.MAX_SAFE_INTEGER } });
   });
 
-  it.each<[string, Partial<Extract<Write, { kind: 'update' }>>]>([
+  it.each<[string, Partial<Extract<StoreWrite, { kind: 'update' }>>]>([
     ['adds to a string', { add: { text: 1 } }],
     ['appends to a string', { append: { text: [1] } }],
     ['appends to null', { append: { none: [1] } }],
@@ -75,7 +75,7 @@ describe('a store in memory', () => {
   ])('refuses an update that %s, and changes nothing', async (_, change) => {
     const store = new MemoryStore({ own: {} });
     await store.commit([put({ text: 'x', none: null })]);
-    const update: Write = {
+    const update: StoreWrite = {
       kind: 'update',
       table: 'own',
       key: { pk: 'a', sk: 'b' },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Condition, RowQuery, Write } from '../../lib/core/ports/store.ts';
+import type { RowQuery, StoreCondition, StoreWrite } from '../../lib/core/ports/store.ts';
 import { type Instant, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { createSandboxBackend } from '../../lib/local/compute/sandbox.ts';
 import { ChangeStream } from '../../lib/local/dynamodb/change-stream.ts';
@@ -13,16 +13,20 @@ import { createTestBackend } from '../support/backend.ts';
 import { flushPromises } from '../support/sqs-events.ts';
 import { advanceClock } from './clocks.ts';
 
-const absent: Condition = { kind: 'absent', guard: 'new' };
-const present: Condition = { kind: 'present', guard: 'known' };
+const absent: StoreCondition = { kind: 'absent', guard: 'new' };
+const present: StoreCondition = { kind: 'present', guard: 'known' };
 const locate = (sk: string) => ({ table: 'jobs', key: { pk: 'a', sk } });
-const put = (sk: string, ...when: Condition[]): Write => ({
+const put = (sk: string, ...when: StoreCondition[]): StoreWrite => ({
   kind: 'put',
   ...locate(sk),
   fields: {},
   when,
 });
-const check = (sk: string, ...when: Condition[]): Write => ({ kind: 'check', ...locate(sk), when });
+const check = (sk: string, ...when: StoreCondition[]): StoreWrite => ({
+  kind: 'check',
+  ...locate(sk),
+  when,
+});
 
 function setUp(seed = 1) {
   const clock = new VirtualClock(0 as Instant);
@@ -42,7 +46,7 @@ function setUp(seed = 1) {
   };
   const listVisible = () => store.all('jobs').map(({ sk }) => String(sk));
   /** Resolves with how a commit ended, and when. */
-  const commit = (...writes: Write[]) =>
+  const commit = (...writes: StoreWrite[]) =>
     startWorker()
       .commit(writes)
       .then(
@@ -143,7 +147,7 @@ describe('a split transaction', () => {
     expect(await commit(put(hidden, present))).toEqual({ outcome: 'refused', time: 0 });
   });
 
-  it.each<[string, (hidden: string) => Write[]]>([
+  it.each<[string, (hidden: string) => StoreWrite[]]>([
     ['a write to a hidden row', (hidden) => [put(hidden, absent)]],
     ['a check that a hidden row is absent', (hidden) => [put('other'), check(hidden, absent)]],
     ['a write to a row that it has checked', () => [put('z')]],

@@ -1,7 +1,7 @@
 import type { SQSRecord } from 'aws-lambda';
 import * as v from 'valibot';
 import type { JobAnswer } from '../../lib/batch/answers.ts';
-import type { CommitResult, Store, Write } from '../../lib/core/ports/store.ts';
+import type { CommitResult, Store, StoreWrite } from '../../lib/core/ports/store.ts';
 import { type Attempt, createJobs, defineJob, type JobSettings } from '../../lib/index.ts';
 import { relayHandler } from '../../lib/jobs/outbox/relay.ts';
 import { timerHandler } from '../../lib/jobs/outbox/timer-handler.ts';
@@ -77,7 +77,7 @@ export function runTimer(backend: TestBackend) {
 /** Wraps a store so that `decide` can lose the request or the response of each commit. */
 export const createUnreliableStore = (
   store: Store,
-  decide: (writes: readonly Write[]) => 'request-lost' | 'response-lost' | 'arrives',
+  decide: (writes: readonly StoreWrite[]) => 'request-lost' | 'response-lost' | 'arrives',
 ): Store => ({
   knows: (table) => store.knows(table),
   read: (table, key) => store.read(table, key),

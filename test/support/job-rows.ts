@@ -1,6 +1,6 @@
 import type { GroupId } from '../../lib/core/ids.ts';
 import type { Random } from '../../lib/core/ports/clock.ts';
-import type { Row, Write } from '../../lib/core/ports/store.ts';
+import type { Row, StoreWrite } from '../../lib/core/ports/store.ts';
 import { addDuration, type Instant } from '../../lib/core/time.ts';
 import { minutes } from '../../lib/index.ts';
 import type { ClaimRequest } from '../../lib/jobs/handler/claim-request.ts';
@@ -89,6 +89,6 @@ export const claimRequest = (
 });
 
 /** Returns the write of whoever finds this job's lease expired. `fraction` stands for the random part of its delay. */
-export function buildCrashWrite(job: RunningJob, now: Instant, fraction = 0): Write {
+export function buildCrashWrite(job: RunningJob, now: Instant, fraction = 0): StoreWrite {
   return buildCrash(job, now, { fraction: () => fraction } as Random).writes[0];
 }

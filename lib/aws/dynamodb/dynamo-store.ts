@@ -23,7 +23,7 @@ import {
   type Row,
   type RowQuery,
   type Store,
-  type Write,
+  type StoreWrite,
 } from '../../core/ports/store.ts';
 import { checkKey, formatKeyTypes, type PrimaryKey } from '../../core/ports/table.ts';
 import { tables } from '../../core/resources/resources.ts';
@@ -34,7 +34,7 @@ import { buildQueryInput, buildTransactItem, type Item, toItem, toRow } from './
 
 /** What all sends of one commit share. */
 interface Commit {
-  readonly writes: readonly Write[];
+  readonly writes: readonly StoreWrite[];
   readonly scope: InvocationScope | undefined;
   /** Whether any request so far may have been applied. No later error or refusal can take that back. */
   isInDoubt: boolean;
@@ -106,7 +106,7 @@ export class DynamoStore implements Store {
       for (const item of Items) yield toRow(item);
   }
 
-  async commit(writes: readonly Write[], scope?: InvocationScope): Promise<CommitResult> {
+  async commit(writes: readonly StoreWrite[], scope?: InvocationScope): Promise<CommitResult> {
     checkWrites(writes);
     const commit: Commit = { writes, scope, isInDoubt: false };
     for (let sends = 1; ; sends++) {
@@ -131,7 +131,7 @@ export class DynamoStore implements Store {
       : this.#commitTransaction(commit);
   }
 
-  async #commitOne(write: Write, commit: Commit): Promise<CommitResult> {
+  async #commitOne(write: StoreWrite, commit: Commit): Promise<CommitResult> {
     try {
       const item = await this.#sendWrite(write, commit);
       return item === undefined ? { kind: 'committed' } : { kind: 'committed', row: toRow(item) };
@@ -142,7 +142,7 @@ export class DynamoStore implements Store {
   }
 
   /** Returns the item as it is after the write. A single request has the same fields as an item of a transaction. */
-  async #sendWrite(write: Write, commit: Commit): Promise<Item | undefined> {
+  async #sendWrite(write: StoreWrite, commit: Commit): Promise<Item | undefined> {
     const { Put, Update, Delete } = buildTransactItem(write, this.resolveTableName(write.table));
     if (Put !== undefined) {
       await this.#client.send(bindToCommit(new PutItemCommand(Put), commit));
@@ -181,7 +181,7 @@ export class DynamoStore implements Store {
   }
 
   /** Reads the row if the error doesn't contain it, because some emulators never include it. */
-  async #describeRefusal(write: Write, index: number, item?: Item) {
+  async #describeRefusal(write: StoreWrite, index: number, item?: Item) {
     const row = item === undefined ? await this.read(write.table, write.key) : toRow(item);
     return { kind: 'refused' as const, index, ...(row === undefined ? {} : { row }) };
   }
@@ -213,7 +213,7 @@ function giveUpCommit({ writes, isInDoubt }: Commit, error: unknown): CommitResu
 /** Recognizes a table with other keys. DynamoDB has no code for that, so only its sentences show it. */
 function explainKeyMismatch(
   cause: unknown,
-  rows: readonly Pick<Write, 'table' | 'key'>[],
+  rows: readonly Pick<StoreWrite, 'table' | 'key'>[],
 ): unknown {
   const reason = findRejectionReason(cause) ?? '';
   if (!/does not match the schema|missing the key|type mismatch for key/i.test(reason))
@@ -235,7 +235,7 @@ function findRejectionReason(error: unknown): string | undefined {
 }
 
 /** Turns the rejection of an invalid write into a Failure. Other errors are returned unchanged. */
-function explainInvalidWrite(cause: unknown, writes: readonly Write[]): unknown {
+function explainInvalidWrite(cause: unknown, writes: readonly StoreWrite[]): unknown {
   const reason = findRejectionReason(cause);
   if (reason === undefined) return cause;
   const message = `DynamoDB rejected the write as invalid: ${reason}`;

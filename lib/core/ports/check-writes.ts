@@ -2,7 +2,7 @@ import { type Failure, fatal } from '../failures/failure.ts';
 import { isSet, rowFormat } from '../values/dynamodb-json.ts';
 import { isNumeric } from '../values/dynamodb-number.ts';
 import { checkValue } from '../values/values.ts';
-import type { Condition, Write } from './store.ts';
+import type { StoreCondition, StoreWrite } from './store.ts';
 import { checkKey, isBuiltInTable, listKeyValues } from './table.ts';
 
 /** This many fields, or conditions, fit into the 4 KB of an expression (DynamoDB developer guide, "Constraints"). */
@@ -16,7 +16,7 @@ const maxConditions = 100;
  * @throws Failure `writes-too-many`, `writes-collide`, `write-invalid`, `key-invalid`, `key-empty`
  * or `key-too-long`
  */
-export function checkWrites(writes: readonly Write[]): void {
+export function checkWrites(writes: readonly StoreWrite[]): void {
   if (writes.length === 0 || writes.length > 100)
     throw fatal('writes-too-many', `a commit must have 1 to 100 writes, got ${writes.length}`);
   for (const write of writes) {
@@ -30,7 +30,7 @@ export function checkWrites(writes: readonly Write[]): void {
 }
 
 /** The values come from the user. The shape of the write doesn't: prepare-writes.ts or a projection has built it. */
-function checkUserWrite(write: Write): void {
+function checkUserWrite(write: StoreWrite): void {
   const subject = `a write to table "${write.table}"`;
   const invalid = (problem: string) => fatal('write-invalid', `${subject} ${problem}`);
   for (const [name, part] of Object.entries(write))
@@ -44,7 +44,7 @@ function checkUserWrite(write: Write): void {
 }
 
 type CreateFailure = (problem: string) => Failure;
-type Update = Write & { readonly kind: 'update' };
+type Update = StoreWrite & { readonly kind: 'update' };
 
 function checkUpdateTypes(update: Update, invalid: CreateFailure): void {
   const { set = {}, add = {}, remove = [], append = {} } = update;
@@ -57,7 +57,7 @@ function checkUpdateTypes(update: Update, invalid: CreateFailure): void {
     throw invalid('needs an array of field names as remove');
 }
 
-function countConditions(conditions: readonly Condition[]): number {
+function countConditions(conditions: readonly StoreCondition[]): number {
   let count = 0;
   for (const each of conditions)
     count += each.kind === 'any' ? countConditions(each.alternatives.flat()) : 1;

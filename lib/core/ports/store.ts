@@ -25,7 +25,7 @@ export interface Store {
    * @throws Failure `write-conflict` or `write-throttled` if DynamoDB refused every try. Nothing was written
    * @throws Failure `invocation-over` instead of sending a request or a retry, once the scope has closed
    */
-  commit(writes: readonly Write[], scope?: InvocationScope): Promise<CommitResult>;
+  commit(writes: readonly StoreWrite[], scope?: InvocationScope): Promise<CommitResult>;
   /** Reads the rows of a partition in the order of their sort keys. Only rows from an index can be stale. */
   query(table: string, query: RowQuery): AsyncIterable<Row>;
   /** Reads all rows of a table with strong consistency, in no particular order. */
@@ -39,14 +39,14 @@ export type Key = { readonly pk: string; readonly sk?: string };
 export type Row = Readonly<Record<string, RowValue | undefined>>;
 
 /** A conditional write. It is refused unless all conditions in `when` hold. */
-export type Write = {
+export type StoreWrite = {
   readonly table: string;
   readonly key: PrimaryKey;
-  readonly when: readonly Condition[];
-} & Change;
+  readonly when: readonly StoreCondition[];
+} & RowChange;
 
 /** A condition of a write. `guard` names it for tests and diagnostics, and doesn't affect the write. */
-export type Condition = { readonly guard: string } & (
+export type StoreCondition = { readonly guard: string } & (
   | {
       readonly kind: 'absent' | 'present';
       /** @default the row itself */
@@ -64,36 +64,36 @@ export type Condition = { readonly guard: string } & (
       readonly value: string | number | RowScalar | boolean | null;
     }
   /** Holds if all conditions of at least one alternative hold. */
-  | { readonly kind: 'any'; readonly alternatives: readonly (readonly Condition[])[] }
+  | { readonly kind: 'any'; readonly alternatives: readonly (readonly StoreCondition[])[] }
 );
 
 export function absentOrAtMost(
   field: string,
   limit: number,
-  { guard }: Pick<Condition, 'guard'>,
-): Condition {
-  const isAbsent: Condition = { kind: 'absent', field, guard };
-  const isAtMost: Condition = { kind: 'less', field, value: limit + 1, guard };
+  { guard }: Pick<StoreCondition, 'guard'>,
+): StoreCondition {
+  const isAbsent: StoreCondition = { kind: 'absent', field, guard };
+  const isAtMost: StoreCondition = { kind: 'less', field, value: limit + 1, guard };
   return { kind: 'any', alternatives: [[isAbsent], [isAtMost]], guard };
 }
 
 /** What a write does. An update that writes a field creates a missing row, unless it has the condition `present`. */
-export type Change =
-  | { readonly kind: 'put'; readonly fields: Fields }
+export type RowChange =
+  | { readonly kind: 'put'; readonly fields: WrittenFields }
   | {
       readonly kind: 'update';
-      readonly set?: Fields;
+      readonly set?: WrittenFields;
       /** Adds to numbers. A missing field counts as 0. */
-      readonly add?: Fields<number>;
+      readonly add?: WrittenFields<number>;
       readonly remove?: readonly string[];
       /** Appends to lists. A missing field counts as empty. */
-      readonly append?: Fields<readonly FieldValue[]>;
+      readonly append?: WrittenFields<readonly FieldValue[]>;
     }
   /** `check` only tests its conditions. */
   | { readonly kind: 'delete' | 'check' };
 
 /** The fields that a write stores. Their type may be an interface. */
-export type Fields<Value = FieldValue | undefined> =
+export type WrittenFields<Value = FieldValue | undefined> =
   | { readonly [field: string]: Value }
   | InterfaceValue;
 
@@ -160,7 +160,7 @@ const contentionAdvice = {
 /** Creates the failure `write-conflict` or `write-throttled`, for a commit that was turned away every time. */
 export function contentionFailure(
   contention: Contention,
-  writes: readonly Write[],
+  writes: readonly StoreWrite[],
   cause?: unknown,
 ): Failure {
   const tables = [...new Set(writes.map(({ table }) => table))].join(', ');

@@ -3,7 +3,7 @@ import { Failure } from '../../core/failures/failure.ts';
 import type { WorkerLink } from '../../core/invocation/worker-link.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import { outageError } from '../../core/ports/commit.ts';
-import type { CommitResult, Write } from '../../core/ports/store.ts';
+import type { CommitResult, StoreWrite } from '../../core/ports/store.ts';
 import { durations, tables } from '../../core/resources/resources.ts';
 import {
   add,
@@ -202,7 +202,7 @@ export class Lease {
 const noResponseError = () => outageError('DynamoDB did not confirm a write to the row of the job');
 
 /** Builds the write that extends a lease. It leaves the version alone, so that it never disturbs another write. */
-export function buildRenewalWrite(job: RunningJob, leaseUntil: Instant): Write {
+export function buildRenewalWrite(job: RunningJob, leaseUntil: Instant): StoreWrite {
   return {
     table: tables.jobs,
     key: jobRowKey(job.id),

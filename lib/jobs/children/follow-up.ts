@@ -1,7 +1,7 @@
 // The parts of a follow-up that let a parent go on when its children have ended.
 
 import { tryCommit } from '../../core/ports/commit.ts';
-import type { Condition, Key, Write } from '../../core/ports/store.ts';
+import type { Key, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import { type Engine, tryWrites, updateJob } from '../engine/engine.ts';
@@ -10,7 +10,7 @@ import { rowIsAbsent } from '../fencing.ts';
 import { batchKey, haveAllEnded, isComplete, outcomeField, parseBatch } from '../row/batches.ts';
 import { hasEnded, type JobRow, type Parent } from '../row/job-row.ts';
 import { findRecord, recordField } from '../row/records.ts';
-import { type Change, wake } from '../transitions.ts';
+import { type JobChange, wake } from '../transitions.ts';
 
 /**
  * Writes the outcome of an ended child into its batch, and wakes the parent if it was the last one.
@@ -41,9 +41,9 @@ export async function confirmDeleted(engine: Engine, job: JobRow, key: Key): Pro
  * 2. An operator retries the child. It succeeds, and reports that.
  * 3. The slow report arrives. It is refused, so the success stays.
  */
-export function buildReport(parent: Omit<Parent, 'groups'>, hasSucceeded: boolean): Write {
+export function buildReport(parent: Omit<Parent, 'groups'>, hasSucceeded: boolean): StoreWrite {
   const field = outcomeField(parent.index);
-  const when: Condition[] = [{ kind: 'present', guard: 'batch-exists' }];
+  const when: StoreCondition[] = [{ kind: 'present', guard: 'batch-exists' }];
   if (!hasSucceeded) when.push({ kind: 'absent', field, guard: 'first-outcome' });
   const key = batchKey(parent, parent.step, parent.batch);
   return { table: tables.jobs, key, when, kind: 'update', set: { [field]: hasSucceeded } };
@@ -66,7 +66,7 @@ function wakeParent(engine: Engine, { id, incarnation, step, batch }: Parent): P
 export async function decideWakeAfterChildren(
   { store, clock }: Engine,
   parent: JobRow,
-): Promise<Change | undefined> {
+): Promise<JobChange | undefined> {
   const steps: string[] = [];
   for (const step of parent.waitsForChildren ?? [])
     if (await haveAllEnded(store, parent, step)) steps.push(step);
@@ -74,7 +74,7 @@ export async function decideWakeAfterChildren(
 }
 
 /** The same write notes which steps are over, so that the parent's next attempt need not find that out again. */
-function wakeAfterChildren(parent: JobRow, steps: readonly string[], now: Instant): Change {
+function wakeAfterChildren(parent: JobRow, steps: readonly string[], now: Instant): JobChange {
   const records = steps.map((step) => [
     recordField('children', step),
     { ...findRecord(parent, 'children', step), endedAt: now },

@@ -4,7 +4,7 @@ import type { InvocationScope } from '../../core/invocation/invocation-scope.ts'
 import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
 import { commitWithRetry, tryCommit } from '../../core/ports/commit.ts';
 import type { SendResult } from '../../core/ports/sender.ts';
-import type { Write } from '../../core/ports/store.ts';
+import type { StoreWrite } from '../../core/ports/store.ts';
 import { targets } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow, JobState } from '../row/job-row.ts';
@@ -48,7 +48,7 @@ export function sendWakeUp(
  *
  * @throws Failure `outage` if DynamoDB never responded
  */
-export async function tryWrites(engine: Engine, writes: readonly Write[]): Promise<boolean> {
+export async function tryWrites(engine: Engine, writes: readonly StoreWrite[]): Promise<boolean> {
   return (await tryCommit(engine, writes, engine.scope)).kind === 'committed';
 }
 

@@ -7,7 +7,7 @@ import { formatStack } from '../../core/failures/error-stack.ts';
 import type { Failure } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { JobId } from '../../core/ids.ts';
-import type { Write } from '../../core/ports/store.ts';
+import type { StoreWrite } from '../../core/ports/store.ts';
 import { durations, tables } from '../../core/resources/resources.ts';
 import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts';
 import type { Superseded } from '../fencing.ts';
@@ -47,7 +47,7 @@ export function buildFailureWrite(
     time,
     retention = durations.recordRetention,
   }: { time: Instant; retention?: Duration | undefined },
-): Write {
+): StoreWrite {
   return {
     table: tables.messages,
     key: { pk: historyKey(id), sk: `failure#${generation % maxAttempts}` },
@@ -69,7 +69,7 @@ export function buildRefusalWrite(
   job: RunningJob,
   { cause, currentGeneration }: Superseded,
   { action, time }: { readonly action: string; readonly time: Instant },
-): Write {
+): StoreWrite {
   return {
     table: tables.messages,
     key: { pk: historyKey(job.id), sk: `refused#${job.attemptId}` },

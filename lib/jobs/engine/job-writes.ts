@@ -1,4 +1,4 @@
-import type { Condition, Key, Row, Write } from '../../core/ports/store.ts';
+import type { Key, Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import { countJsonBytes, type Json } from '../../core/values/json.ts';
@@ -8,7 +8,7 @@ import type { EntryKey } from '../row/entry-keys.ts';
 import type { ChangedFields } from '../row/job-row.ts';
 import { getShard, type JobRow, type JobState, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { createEventId, packEvent, packFields } from '../row/row-format.ts';
-import type { Change, NewEvent } from '../transitions.ts';
+import type { JobChange, NewEvent } from '../transitions.ts';
 import { type FollowUpFacts, findDueAfterChange, findDueAfterFollowUp } from './due.ts';
 
 /** A change that is ready to be committed. */
@@ -16,16 +16,24 @@ export interface Transition<Job extends JobState = JobRow> {
   /** The job after the change. */
   readonly job: Job;
   /** The write to the job's row comes first, so that a refused transaction returns that row. */
-  readonly writes: readonly [Write, ...Write[]];
+  readonly writes: readonly [StoreWrite, ...StoreWrite[]];
 }
 
 /**
  * Builds the writes for a change from transitions.ts. They raise the job's version, say what is due afterwards, and
  * keep the job's entry in a line up to date. A job with version 0 is new, and its row is created.
  */
-export function buildTransition(job: JobRow, change: Change, now: Instant): Transition;
-export function buildTransition(job: JobState, change: Change, now: Instant): Transition<JobState>;
-export function buildTransition(job: JobState, change: Change, now: Instant): Transition<JobState> {
+export function buildTransition(job: JobRow, change: JobChange, now: Instant): Transition;
+export function buildTransition(
+  job: JobState,
+  change: JobChange,
+  now: Instant,
+): Transition<JobState>;
+export function buildTransition(
+  job: JobState,
+  change: JobChange,
+  now: Instant,
+): Transition<JobState> {
   const add = { ...change.add, version: 1 };
   const changed = { ...job, ...change.set, ...addCounters(job, add) } as JobRow;
   const event = change.event && createEvent(changed, change.event, now);
@@ -51,7 +59,7 @@ export function buildTransition(job: JobState, change: Change, now: Instant): Tr
 }
 
 /** Combines a transition with the changes that its caller adds to it. */
-export function extendChange(change: Change, more: Partial<Change>): Change {
+export function extendChange(change: JobChange, more: Partial<JobChange>): JobChange {
   return {
     ...change,
     set: { ...change.set, ...more.set },
@@ -73,15 +81,15 @@ export function buildMark(
   job: JobRow,
   done: ChangedFields,
   facts: FollowUpFacts,
-): Write | undefined {
+): StoreWrite | undefined {
   const fields = { ...done, ...findDueAfterFollowUp({ ...job, ...done } as JobRow, facts) };
   const isNew = Object.entries(fields).some(([name, value]) => Reflect.get(job, name) !== value);
   return isNew ? buildUpdate(job, fields, unchangedConditions(job)) : undefined;
 }
 
 /** Builds the write that makes a row due later, unless it has changed. It works for a malformed row too. */
-export function buildPostponement(row: Row, dueAt: Instant): Write {
-  const when = ['dueKey', 'dueAt', 'version'].flatMap((field): Condition[] => {
+export function buildPostponement(row: Row, dueAt: Instant): StoreWrite {
+  const when = ['dueKey', 'dueAt', 'version'].flatMap((field): StoreCondition[] => {
     const value = row[field];
     const isComparable = typeof value === 'string' || typeof value === 'number';
     return isComparable ? [{ kind: 'equals', field, value, guard: 'still-due' }] : [];
@@ -94,8 +102,8 @@ export function buildPostponement(row: Row, dueAt: Instant): Write {
 export function buildUpdate(
   job: Pick<JobState, 'id' | 'incarnation'>,
   fields: ChangedFields,
-  when: readonly Condition[],
-): Write & { readonly kind: 'update' } {
+  when: readonly StoreCondition[],
+): StoreWrite & { readonly kind: 'update' } {
   return {
     table: tables.jobs,
     key: jobRowKey(job.id),
@@ -106,7 +114,7 @@ export function buildUpdate(
   };
 }
 
-export function buildPut(job: JobRow, when: readonly Condition[]): Write {
+export function buildPut(job: JobRow, when: readonly StoreCondition[]): StoreWrite {
   const fields = packFields(job, job);
   return { table: tables.jobs, key: jobRowKey(job.id), when, kind: 'put', fields };
 }
@@ -118,7 +126,11 @@ export function buildPut(job: JobRow, when: readonly Condition[]): Write {
  * written with it, and so may a refused write. Another transaction can't commit in that moment. Only its success proves
  * that the row is really as it seems (Idziorek et al., USENIX ATC 2023, sections 3.3 and 4).
  */
-export function buildConfirmation(job: JobState, key: Key, condition: Condition): Write[] {
+export function buildConfirmation(
+  job: JobState,
+  key: Key,
+  condition: StoreCondition,
+): StoreWrite[] {
   return [
     { table: tables.jobs, key: jobRowKey(job.id), when: unchangedConditions(job), kind: 'check' },
     { table: tables.jobs, key, when: [condition], kind: 'check' },
@@ -160,9 +172,9 @@ function createEvent(job: JobState, { name, data, trace = job.trace }: NewEvent,
  * An entry holds a copy of the job's state, and a grant is built from that copy. With an old version in the copy, every
  * grant would be refused. So the entry is written again even if the job keeps its place.
  */
-function buildEntryWrites(oldEntry: EntryKey | undefined, job: JobRow): readonly Write[] {
+function buildEntryWrites(oldEntry: EntryKey | undefined, job: JobRow): readonly StoreWrite[] {
   const { entry } = job;
-  const writes: Write[] = [];
+  const writes: StoreWrite[] = [];
   if (oldEntry && (oldEntry.pk !== entry?.pk || oldEntry.sk !== entry.sk))
     writes.push({ table: tables.jobs, key: oldEntry, when: [], kind: 'delete' });
   // The copy is nested under `job`. At the top level, DynamoDB could take its fields for the keys of an index.

@@ -1,7 +1,7 @@
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { commitWithRetry } from '../../core/ports/commit.ts';
-import type { CommitResult, Row, Write } from '../../core/ports/store.ts';
+import type { CommitResult, Row, StoreWrite } from '../../core/ports/store.ts';
 import { absentOrAtMost } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { addDuration, elapsed, type Instant } from '../../core/time.ts';
@@ -88,7 +88,7 @@ export type ClaimResult =
  *
  * It leaves the job where it is in the index `due`, which saves two write units.
  */
-export function buildClaimWrite(request: ClaimRequest): Write {
+export function buildClaimWrite(request: ClaimRequest): StoreWrite {
   const { incarnation, version, generation, codeVersion, onFailure, now } = request;
   const { attemptId, leaseUntil, renewsLease, worker } = request;
   const { set, add } = claim({ attemptId, leaseUntil, renewsLease, worker, startedAt: now });

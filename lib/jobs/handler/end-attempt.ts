@@ -3,7 +3,7 @@ import { assertNever } from '../../core/assert-never.ts';
 import { findOwnFailure } from '../../core/failures/classify-own-error.ts';
 import { type Failure, transient } from '../../core/failures/failure.ts';
 import { commitWithRetry } from '../../core/ports/commit.ts';
-import type { Write } from '../../core/ports/store.ts';
+import type { StoreWrite } from '../../core/ports/store.ts';
 import type { AttemptAction, AttemptState } from '../attempt/attempt.ts';
 import { decideAfterFailure, decideByError } from '../attempt/decide-ending.ts';
 import type { Ending } from '../attempt/ending.ts';
@@ -73,7 +73,8 @@ async function commitEnding(
   const { backend, context } = attempt;
   const userWrites = intended.kind === 'succeeded' ? intended.writes.map(({ write }) => write) : [];
   // The attempt allows no AWS calls once `run` has ended. `invocationScope` allows them until the invocation ends.
-  const send = (all: readonly Write[]) => commitWithRetry(backend, all, context.invocationScope);
+  const send = (all: readonly StoreWrite[]) =>
+    commitWithRetry(backend, all, context.invocationScope);
   for (let tries = 1; ; tries++) {
     const ending = applyCancelRequest(attempt.job, applyNewNotification(attempt.job, intended));
     const build = () =>

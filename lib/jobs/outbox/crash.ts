@@ -4,7 +4,7 @@
 import { type Failure, fatal, transient } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { Random } from '../../core/ports/clock.ts';
-import type { Condition } from '../../core/ports/store.ts';
+import type { StoreCondition } from '../../core/ports/store.ts';
 import { addDuration, type Duration, type Instant, minutes, multiply } from '../../core/time.ts';
 import { emitCrash } from '../attempt/telemetry.ts';
 import { maxCrashes } from '../constants.ts';
@@ -15,7 +15,7 @@ import { buildTransition, extendChange, type Transition } from '../engine/job-wr
 import { schemaIsKnown } from '../fencing.ts';
 import { recordFailure } from '../row/errors.ts';
 import { getLeaseCutoff, type JobRow, type RunningJob } from '../row/job-row.ts';
-import { type Change, end, fail, newOrphans, waitForRetry } from '../transitions.ts';
+import { end, fail, type JobChange, newOrphans, waitForRetry } from '../transitions.ts';
 
 /**
  * Ends the attempt of a job whose lease has expired, and returns the job's new row.
@@ -43,7 +43,7 @@ export function buildCrash(job: RunningJob, now: Instant, random: Random): Trans
     attemptId: undefined,
   };
   // A renewal of the lease and a saved step leave the version alone. Both show that the worker is alive.
-  const when: Condition[] = [
+  const when: StoreCondition[] = [
     { kind: 'less', field: 'leaseUntil', value: getLeaseCutoff(now), guard: 'lease' },
     { kind: 'equals', field: 'crashes', value: job.crashes, guard: 'crashes' },
     schemaIsKnown,
@@ -52,7 +52,7 @@ export function buildCrash(job: RunningJob, now: Instant, random: Random): Trans
   return buildTransition(job, extendChange(change, { set, add: { crashes: 1 }, when }), now);
 }
 
-function decideAfterCrash(job: RunningJob, now: Instant, random: Random): Change {
+function decideAfterCrash(job: RunningJob, now: Instant, random: Random): JobChange {
   if (job.cancelRequestedAt !== undefined)
     return end(job, { name: 'cancelled', data: { reason: job.cancelReason } });
   const crashes = job.crashes + 1;

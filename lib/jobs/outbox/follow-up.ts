@@ -39,7 +39,7 @@ import {
   type RunningJob,
   type WaitingJob,
 } from '../row/job-row.ts';
-import { type Change, wake } from '../transitions.ts';
+import { type JobChange, wake } from '../transitions.ts';
 import { endCrashedAttempt } from './crash.ts';
 import { type Publication, publishEvents, reportUnpublished } from './publish-events.ts';
 
@@ -169,7 +169,7 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
 }
 
 /** Returns the change that wakes a job if its wait is over, or if a deployment has changed the rate for which it waits. */
-async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<Change | undefined> {
+async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<JobChange | undefined> {
   const hasNewRate = findCurrentLimit(run.deployed, job)?.interval !== job.limit?.interval;
   // A short wait is left alone. During a deployment, a worker with the old rate would send the job back at once.
   if (job.reason === 'rate' && hasNewRate && !wakesSoon(job, run.clock.now()))
@@ -188,7 +188,7 @@ async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<Change | u
 async function commitEndOfWait(
   run: FollowUpRun,
   job: JobRow,
-  change: Change,
+  change: JobChange,
   publication: Publication,
 ): Promise<boolean> {
   const set = { published: publication.published, toRelease: findKeptTurn(job, publication) };

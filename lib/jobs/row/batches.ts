@@ -4,7 +4,7 @@
  */
 
 import { type JobId, sha256 } from '../../core/ids.ts';
-import type { Key, Row, Store, Write } from '../../core/ports/store.ts';
+import type { Key, Row, Store, StoreWrite } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { JobRow } from './job-row.ts';
 
@@ -43,7 +43,7 @@ export function batchKey(parent: Identity, step: string, number: number): Requir
 export const outcomeField = (index: number): string => `ok${index}`;
 
 /** The children of a batch have the same name, so the row needs only the hashes of their ids. */
-export function buildBatchWrite(key: Key, children: readonly JobRow[]): Write {
+export function buildBatchWrite(key: Key, children: readonly JobRow[]): StoreWrite {
   const fields = { name: children[0]?.name, hashes: children.map(({ id }) => id.slice(-32)) };
   return { table: tables.jobs, key, when: [], kind: 'put', fields };
 }

@@ -15,11 +15,11 @@ import type { FailureText } from '../../core/failures/failure-text.ts';
 import { shards } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import type { ChangedFields } from './job-row.ts';
-import { getShard, type JobFields } from './job-row.ts';
+import { getShard, type JobRowFields } from './job-row.ts';
 
 export type ErrorPartition = 'retrying' | 'failed' | 'expected';
 
-type Job = Pick<JobFields, 'id' | 'name' | 'errorAt'>;
+type Job = Pick<JobRowFields, 'id' | 'name' | 'errorAt'>;
 
 /** Returns the keys of all shards of a partition. */
 export const listErrorKeys = (name: string, partition: ErrorPartition): readonly string[] =>

@@ -4,7 +4,7 @@
  */
 import type { FailureText } from '../../core/failures/failure-text.ts';
 import type { ObjectInfo } from '../../core/ports/bucket.ts';
-import type { Condition } from '../../core/ports/store.ts';
+import type { StoreCondition } from '../../core/ports/store.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow } from './job-row.ts';
 
@@ -108,7 +108,7 @@ export function listAwaitedChildren(job: JobRow): readonly string[] {
 }
 
 /** No notification has arrived since this row was read. */
-export function noNewNotification({ receivedBytes }: JobRow): Condition {
+export function noNewNotification({ receivedBytes }: JobRow): StoreCondition {
   return receivedBytes === undefined
     ? { kind: 'absent', field: 'receivedBytes', guard: 'received' }
     : { kind: 'equals', field: 'receivedBytes', value: receivedBytes, guard: 'received' };

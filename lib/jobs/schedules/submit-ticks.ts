@@ -10,7 +10,7 @@ import type { InvocationScope } from '../../core/invocation/invocation-scope.ts'
 import type { Backend } from '../../core/ports/backend.ts';
 import { sleepUntil } from '../../core/ports/clock.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
-import type { Condition, Write } from '../../core/ports/store.ts';
+import type { StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { durations, tables } from '../../core/resources/resources.ts';
 import type { TelemetryEvents } from '../../core/telemetry/telemetry-event.ts';
 import {
@@ -219,12 +219,12 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
   }
 }
 
-type Change = Pick<Write & { readonly kind: 'update' }, 'set' | 'add'>;
+type ScheduleChange = Pick<StoreWrite & { readonly kind: 'update' }, 'set' | 'add'>;
 
 /** The condition keeps a late write from moving the schedule back, passing over ticks, or counting them twice. */
-function buildMove({ schedule, row }: Position, change: Change): Write {
+function buildMove({ schedule, row }: Position, change: ScheduleChange): StoreWrite {
   const common = { field: 'handledUntil', guard: 'schedule-position' };
-  const isAsRead: Condition = row
+  const isAsRead: StoreCondition = row
     ? { ...common, kind: 'equals', value: row.handledUntil }
     : { ...common, kind: 'absent' };
   const key = scheduleRowKey(schedule.job.name, schedule.name);

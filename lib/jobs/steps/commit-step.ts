@@ -7,7 +7,7 @@
  */
 import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
 import { commitWithRetry, outageError } from '../../core/ports/commit.ts';
-import type { CommitResult, Write } from '../../core/ports/store.ts';
+import type { CommitResult, StoreWrite } from '../../core/ports/store.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { interpretRow, sameOwnerConditions, versionIs } from '../fencing.ts';
@@ -76,7 +76,7 @@ async function raiseVersion(
   attempt: AttemptState,
   job: RunningJob,
   fields: ChangedFields,
-  userWrites: readonly Write[],
+  userWrites: readonly StoreWrite[],
 ): Promise<CommitResult> {
   const { backend, context } = attempt;
   const writes = [buildCommitWrite(job, fields), ...userWrites];
@@ -100,7 +100,7 @@ async function raiseVersion(
 }
 
 /** Builds the write to the job's row. It needs the fence and the version, so only one of its sends can succeed. */
-export function buildCommitWrite(job: RunningJob, fields: ChangedFields): Write {
+export function buildCommitWrite(job: RunningJob, fields: ChangedFields): StoreWrite {
   const when = [...sameOwnerConditions(job), versionIs(job.version)];
   return { ...buildUpdate(job, fields, when), add: { version: 1 } };
 }

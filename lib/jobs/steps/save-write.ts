@@ -1,4 +1,4 @@
-import type { Write } from '../../core/ports/store.ts';
+import type { StoreWrite } from '../../core/ports/store.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { sameOwnerConditions } from '../fencing.ts';
 import type { ChangedFields, RunningJob } from '../row/job-row.ts';
@@ -10,7 +10,7 @@ import { noFailures } from '../transitions.ts';
  *
  * It leaves the version alone, so that it never disturbs an operator's write or the end of the attempt.
  */
-export function buildSaveWrite(job: RunningJob, records: RecordFields): Write {
+export function buildSaveWrite(job: RunningJob, records: RecordFields): StoreWrite {
   return buildUpdate(job, describeSave(records), sameOwnerConditions(job));
 }
 

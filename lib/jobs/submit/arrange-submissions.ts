@@ -4,7 +4,7 @@
  */
 
 import type { JobId } from '../../core/ids.ts';
-import type { Write } from '../../core/ports/store.ts';
+import type { StoreWrite } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import {
   asJob,
@@ -22,12 +22,12 @@ import { requireSameJob } from './same-job.ts';
  *
  * @throws Failure `job-key-conflict` if it submits one key with two inputs
  */
-export function arrangeSubmissions(writes: readonly Write[]): readonly Write[] {
+export function arrangeSubmissions(writes: readonly StoreWrite[]): readonly StoreWrite[] {
   return orderGroups(removeRepeatedJobs(writes));
 }
 
 /** Keeps only the first submission of each job, because DynamoDB refuses two writes to one row. */
-export function removeRepeatedJobs(writes: readonly Write[]): readonly Write[] {
+export function removeRepeatedJobs(writes: readonly StoreWrite[]): readonly StoreWrite[] {
   const firstJobs = new Map<JobId, JobRow>();
   for (const job of listCreatedJobs(writes)) {
     const first = firstJobs.get(job.id);
@@ -49,7 +49,7 @@ export function removeRepeatedJobs(writes: readonly Write[]): readonly Write[] {
  * A *ticket* is a job's number in the line of its group. Say the writes submit A and then B, but B was built first and
  * took ticket 7, and A took 8. Then A gets 7, and B gets 8.
  */
-export function orderGroups(writes: readonly Write[]): readonly Write[] {
+export function orderGroups(writes: readonly StoreWrite[]): readonly StoreWrite[] {
   const places = assignPlaces(listCreatedJobs(writes));
   return writes.map((write) => {
     const submitted = findSubmittedJob(write);
@@ -87,17 +87,17 @@ function assignPlaces(jobs: readonly JobRow[]): ReadonlyMap<JobId, Place> {
 }
 
 /** Returns the job whose row a write creates. */
-export function findCreatedJob(write: Write): JobRow | undefined {
+export function findCreatedJob(write: StoreWrite): JobRow | undefined {
   const isCreation =
     write.table === tables.jobs && write.kind === 'put' && write.key['sk'] === 'job';
   return isCreation ? asJob(write.fields) : undefined;
 }
 
-const listCreatedJobs = (writes: readonly Write[]): readonly JobRow[] =>
+const listCreatedJobs = (writes: readonly StoreWrite[]): readonly JobRow[] =>
   writes.flatMap((write) => findCreatedJob(write) ?? []);
 
 /** Returns the job whose row or entry a write creates. */
-export function findSubmittedJob(write: Write): JobState | undefined {
+export function findSubmittedJob(write: StoreWrite): JobState | undefined {
   if (write.table !== tables.jobs || write.kind !== 'put') return undefined;
   return findCreatedJob(write) ?? (isEntry(write.fields) ? write.fields.job : undefined);
 }

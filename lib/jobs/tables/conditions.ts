@@ -1,5 +1,5 @@
 import type { Failure } from '../../core/failures/failure.ts';
-import type { Condition } from '../../core/ports/store.ts';
+import type { StoreCondition } from '../../core/ports/store.ts';
 import { isNumeric } from '../../core/values/dynamodb-number.ts';
 import { isBytes } from '../../core/values/json.ts';
 
@@ -23,7 +23,7 @@ const operators = {
  * It refuses anything empty or `undefined` inside it. Such a condition would always hold, and the write that it should
  * have prevented would be committed.
  */
-export function convertCondition(when: unknown, invalid: CreateFailure): readonly Condition[] {
+export function convertCondition(when: unknown, invalid: CreateFailure): readonly StoreCondition[] {
   if (when === undefined) return [];
   if (when === 'exists') return [{ kind: 'present', guard }];
   if (when === 'absent') return [{ kind: 'absent', guard }];
@@ -32,7 +32,10 @@ export function convertCondition(when: unknown, invalid: CreateFailure): readonl
   return [{ kind: 'any', alternatives, guard }];
 }
 
-function convertComparisons(comparisons: unknown, invalid: CreateFailure): readonly Condition[] {
+function convertComparisons(
+  comparisons: unknown,
+  invalid: CreateFailure,
+): readonly StoreCondition[] {
   if (!hasFields(comparisons))
     throw invalid(
       "needs 'exists', 'absent', comparisons such as { balance: { gte: 1 } }, or a list of comparisons as when. Leave when out if there is no condition",
@@ -48,7 +51,7 @@ function convertComparison(
   field: string,
   [operator, value]: [string, unknown],
   invalid: CreateFailure,
-): Condition {
+): StoreCondition {
   const path = `when.${field}.${operator}`;
   if (operator === 'exists') {
     if (typeof value !== 'boolean') throw invalid(`needs true or false in ${path}`);
@@ -59,7 +62,7 @@ function convertComparison(
       `has the unknown comparison ${path}. Use one of ${Object.keys(operators).join(', ')}, exists`,
     );
   const kind = operators[operator as keyof typeof operators];
-  if (canCompare(operator, value)) return { kind, field, value, guard } as Condition;
+  if (canCompare(operator, value)) return { kind, field, value, guard } as StoreCondition;
   throw invalid(
     `can't compare with a value of the type ${typeof value} in ${path}. Use a string, a number or bytes, and for eq and ne also a boolean or null`,
   );

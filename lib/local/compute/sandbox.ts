@@ -16,7 +16,7 @@ import {
   type Row,
   type RowQuery,
   type Store,
-  type Write,
+  type StoreWrite,
 } from '../../core/ports/store.ts';
 import type { Visibility } from '../../core/ports/visibility.ts';
 import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
@@ -103,7 +103,7 @@ function wrapStore(store: Store, sandbox: SandboxContext, random: Random): Store
 /** @throws RowHeldError if the commit meets an open transaction */
 async function sendCommit(
   store: Pick<MemoryStore, 'commit'>,
-  writes: readonly Write[],
+  writes: readonly StoreWrite[],
   sandbox: SandboxContext,
   random: Random,
 ): Promise<CommitResult> {

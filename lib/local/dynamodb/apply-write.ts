@@ -1,6 +1,6 @@
 import { assertNever } from '../../core/assert-never.ts';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
-import type { Condition, Row, Write } from '../../core/ports/store.ts';
+import type { Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { compareKeyValues } from '../../core/ports/table.ts';
 import {
   checkNestingDepth,
@@ -22,7 +22,7 @@ import { isBytes, mapValues } from '../../core/values/json.ts';
 type FieldValue = Row[string];
 
 /** Evaluates a condition as DynamoDB does: a comparison with a missing field or with another type is false, except for `differs`. */
-export function evaluateCondition(condition: Condition, row: Row | undefined): boolean {
+export function evaluateCondition(condition: StoreCondition, row: Row | undefined): boolean {
   switch (condition.kind) {
     case 'absent':
     case 'present': {
@@ -65,7 +65,7 @@ function compareValues(actual: FieldValue, expected: RowValue): number | undefin
  *
  * @throws Failure `write-invalid` if DynamoDB could not apply the write to this row
  */
-export function applyWrite(write: Write, row: Row | undefined): Row | undefined {
+export function applyWrite(write: StoreWrite, row: Row | undefined): Row | undefined {
   switch (write.kind) {
     case 'put':
       return copyRow({ ...(write.fields as Row), ...write.key });
@@ -80,7 +80,7 @@ export function applyWrite(write: Write, row: Row | undefined): Row | undefined 
   }
 }
 
-function applyUpdate(write: Extract<Write, { kind: 'update' }>, row?: Row): Row | undefined {
+function applyUpdate(write: Extract<StoreWrite, { kind: 'update' }>, row?: Row): Row | undefined {
   const { key, set = {}, add = {}, remove = [], append = {} } = write;
   const changes = {
     ...copyRow(set as Row),

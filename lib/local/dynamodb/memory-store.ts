@@ -1,7 +1,7 @@
 import { fatal, unavailable } from '../../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
-import type { CommitResult, Row, RowQuery, Store, Write } from '../../core/ports/store.ts';
+import type { CommitResult, Row, RowQuery, Store, StoreWrite } from '../../core/ports/store.ts';
 import {
   checkKey,
   defaultKeySchema,
@@ -88,7 +88,7 @@ export class MemoryStore implements Store {
    * @throws RowHeldError if there are hooks, the visible rows refuse nothing, and an open transaction holds one of them
    */
   async commit(
-    writes: readonly Write[],
+    writes: readonly StoreWrite[],
     scope?: InvocationScope,
     hooks?: CommitHooks,
   ): Promise<CommitResult> {
@@ -206,7 +206,7 @@ export class MemoryStore implements Store {
     }
   }
 
-  #listHeldRows(writes: readonly Write[]): readonly HeldRow[] {
+  #listHeldRows(writes: readonly StoreWrite[]): readonly HeldRow[] {
     return writes.flatMap(({ table, key }) => this.#findHeldRow(table, key) ?? []);
   }
 

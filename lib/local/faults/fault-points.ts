@@ -1,4 +1,4 @@
-import type { Write } from '../../core/ports/store.ts';
+import type { StoreWrite } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { type Fields, toFields } from '../../core/values/fields.ts';
 
@@ -60,7 +60,7 @@ export const conflictPoints: readonly FaultPoint[] = faultPoints.filter(
 );
 
 /** Returns the fault points of a commit, the most specific one first. They depend on its first write to a job. */
-export function findCommitPoints(writes: readonly Write[]): readonly FaultPoint[] {
+export function findCommitPoints(writes: readonly StoreWrite[]): readonly FaultPoint[] {
   const ownWrites = writes.filter(({ table }) => table === tables.jobs);
   const write = ownWrites.find(({ key }) => key['sk'] === 'job');
   if (write?.kind === 'put') return ['expiredAt' in write.fields ? 'expire' : 'submit', 'commit'];

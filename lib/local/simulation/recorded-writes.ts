@@ -1,6 +1,6 @@
 // Recognizes what a recorded write was for, so that a trace can describe it.
 
-import type { Condition, Row, Write } from '../../core/ports/store.ts';
+import type { Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../../jobs/row/job-row.ts';
 import { evaluateCondition } from '../dynamodb/apply-write.ts';
 
@@ -9,15 +9,15 @@ export function toRecordedJob(row: Row | undefined): JobRow | undefined {
   return row !== undefined && isJobRow(row) ? parseJobRow(row) : undefined;
 }
 
-export const isProgressWrite = (write: Write): boolean =>
+export const isProgressWrite = (write: StoreWrite): boolean =>
   write.kind === 'update' && 'progress' in (write.set ?? {});
 
-export const isRenewalWrite = (write: Write): boolean =>
+export const isRenewalWrite = (write: StoreWrite): boolean =>
   write.when.some(({ guard }) => guard === 'longer-lease');
 
 export function findFailedConditions(
-  conditions: readonly Condition[] = [],
+  conditions: readonly StoreCondition[] = [],
   row?: Row,
-): readonly Condition[] {
+): readonly StoreCondition[] {
   return conditions.filter((condition) => !evaluateCondition(condition, row));
 }

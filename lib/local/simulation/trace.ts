@@ -1,7 +1,7 @@
 import { assertNever } from '../../core/assert-never.ts';
 import { parseEnvelope } from '../../core/cloud-event.ts';
 import type { OutgoingMessage } from '../../core/ports/sender.ts';
-import type { Row, Write } from '../../core/ports/store.ts';
+import type { Row, StoreWrite } from '../../core/ports/store.ts';
 import { listKeyValues } from '../../core/ports/table.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
@@ -142,7 +142,7 @@ const verbs: Readonly<Record<string, string>> = {
   mark: 'records that nothing is left to send',
 };
 
-function formatWrite(write: Write): string {
+function formatWrite(write: StoreWrite): string {
   if (isRenewalWrite(write)) return 'renews its lease';
   const records = Object.keys((write.kind === 'update' && write.set) || {}).filter(
     isUserRecordField,

@@ -3,7 +3,7 @@ import { type Failure, settingFailure, transient } from '../../core/failures/fai
 import type { JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
-import type { Fields, Row, Write } from '../../core/ports/store.ts';
+import type { Row, StoreWrite, WrittenFields } from '../../core/ports/store.ts';
 import {
   buildCursorKey,
   isBuiltInTable,
@@ -43,7 +43,7 @@ export interface DeltaChange<Key = KeyOf<string>> {
   readonly kind: 'add';
   readonly key: Key;
   /** The amounts by field. A missing field counts as 0. */
-  readonly add: Fields<number>;
+  readonly add: WrittenFields<number>;
 }
 
 /** Further options of {@link deltaProjection}. */
@@ -208,7 +208,7 @@ type EventRange = Gap;
 type CursorOwner = Pick<DeltaDefinition, 'name' | 'cursorTable'>;
 
 /** Builds the write that moves a job's cursor over these events, if it stands directly before the first one. */
-export function buildCursorWrite(delta: CursorOwner, range: EventRange, now: Instant): Write {
+export function buildCursorWrite(delta: CursorOwner, range: EventRange, now: Instant): StoreWrite {
   const { job, incarnation, firstSequence, lastSequence } = range;
   return {
     table: delta.cursorTable.name,
@@ -228,7 +228,7 @@ export function cursorKey(delta: CursorOwner, job: JobId, incarnation: string): 
   return buildCursorKey(delta.cursorTable, `${delta.name}#${job}#${incarnation}`);
 }
 
-function buildSumWrite(delta: DeltaDefinition, { key, add }: DeltaChange<PrimaryKey>): Write {
+function buildSumWrite(delta: DeltaDefinition, { key, add }: DeltaChange<PrimaryKey>): StoreWrite {
   const { name, table } = delta;
   const amounts = Object.values(add ?? {});
   if (amounts.length === 0 || !amounts.every(Number.isFinite))

@@ -1,7 +1,13 @@
 import type { Envelope } from '../../core/cloud-event.ts';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
-import type { Condition, Fields, JsonableWrite, Row, Write } from '../../core/ports/store.ts';
+import type {
+  JsonableWrite,
+  Row,
+  StoreCondition,
+  StoreWrite,
+  WrittenFields,
+} from '../../core/ports/store.ts';
 import { type PrimaryKey, resolveTable, type TableReference } from '../../core/ports/table.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
@@ -25,7 +31,7 @@ import {
 
 /** Replaces or removes the row for a job. All events of a job must use the same `key`, and no other job may use it. */
 export type SnapshotChange<Key = KeyOf<string>> = { readonly key: Key } & (
-  | { readonly kind: 'put'; readonly fields: Fields }
+  | { readonly kind: 'put'; readonly fields: WrittenFields }
   | { readonly kind: 'remove' }
 );
 
@@ -101,7 +107,7 @@ export async function applySnapshot(
 
 const reservedFields = ['_job', '_incarnation', '_version', '_removed'] as const;
 
-function checkFields(projection: string, fields: Fields): void {
+function checkFields(projection: string, fields: WrittenFields): void {
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
     throw invalidChangeFailure(
       projection,
@@ -136,10 +142,10 @@ export function buildSnapshotWrite(
   change: SnapshotChange<PrimaryKey>,
   { job, incarnation, version }: JobVersion,
   now: Instant,
-): Write {
+): StoreWrite {
   const { name, timeToLiveAttribute } = resolveTable(table);
-  const sameJob: Condition = { kind: 'equals', field: '_job', value: job, guard: 'job' };
-  const alternatives: Condition[][] = [
+  const sameJob: StoreCondition = { kind: 'equals', field: '_job', value: job, guard: 'job' };
+  const alternatives: StoreCondition[][] = [
     [{ kind: 'absent', guard: 'new' }],
     [sameJob, { kind: 'less', field: '_incarnation', value: incarnation, guard: 'incarnation' }],
     [

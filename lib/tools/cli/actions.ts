@@ -1,6 +1,6 @@
 // Performs the actions of lib/tools/operations, and prints their outcomes. A dry run prints what the console's dialog would say.
 
-import type { Outcome, Preview } from '../operations/action.ts';
+import type { ActionOutcome, Preview } from '../operations/action.ts';
 import { applyJobAction } from '../operations/jobs/actions/actions.ts';
 import { previewJobAction } from '../operations/jobs/actions/preview.ts';
 import type { JobAction } from '../operations/jobs/actions/requests.ts';
@@ -42,7 +42,7 @@ type Subject = Readonly<Partial<Record<'name' | 'key' | 'group', string>>>;
 function printOutcome(
   { printResult }: Deployment,
   subject: Subject,
-  result: Outcome | (Preview & Pick<Outcome, 'kind'>),
+  result: ActionOutcome | (Preview & Pick<ActionOutcome, 'kind'>),
 ): CommandResult {
   const { kind } = result;
   const dryRun = 'effects' in result;

@@ -1,6 +1,6 @@
 /** `lanekeeper dev` prints these events, as text or as JSON. `name` is that of a job, a queue, a consumer or a built-in function. */
 export type DevEvent =
-  | Outcome
+  | AttemptReport
   | {
       readonly kind: 'invocation-failed' | 'load-failed' | 'source-failed' | 'warning';
       readonly name: string;
@@ -13,7 +13,7 @@ export type DevEvent =
   | Reload;
 
 /** How an attempt of a job or a message has ended. `caught` is a step that has failed, while its job continues. */
-export interface Outcome {
+export interface AttemptReport {
   readonly kind: 'outcome';
   readonly name: string;
   readonly outcome:

@@ -5,7 +5,7 @@ import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, seconds, toDate } from '../../core/time.ts';
 import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
-import type { DevEvent, Outcome, Reload } from './events.ts';
+import type { AttemptReport, DevEvent, Reload } from './events.ts';
 
 export interface TerminalSettings {
   readonly clock: Clock;
@@ -16,14 +16,16 @@ export interface TerminalSettings {
 }
 
 type Color = 'green' | 'yellow' | 'red' | 'cyan' | 'dim';
-type Counts = Partial<Record<Outcome['outcome'], number>>;
+type Counts = Partial<Record<AttemptReport['outcome'], number>>;
 
 const countInterval = seconds(30);
 /** A name gets this many lines without an error. Further ones are counted, until it has been quiet for an interval. */
 const linesPerName = 5;
 const indent = ' '.repeat('00:00:00  '.length);
 
-const styles: Readonly<Record<Outcome['outcome'], { color: Color; count(n: number): string }>> = {
+const styles: Readonly<
+  Record<AttemptReport['outcome'], { color: Color; count(n: number): string }>
+> = {
   succeeded: { color: 'green', count: (n) => `${formatNumber(n)} succeeded` },
   waiting: { color: 'cyan', count: (n) => `${formatNumber(n)} began to wait` },
   cancelled: { color: 'cyan', count: (n) => `${formatNumber(n)} cancelled` },
@@ -110,7 +112,7 @@ export class Terminal implements Disposable {
     this.setLastLine('');
   }
 
-  #showOutcome({ name, outcome, text, error, command }: Outcome): void {
+  #showOutcome({ name, outcome, text, error, command }: AttemptReport): void {
     const key = `${name} ${error?.id}`;
     const tally = this.#tallies.get(key) ?? {
       name,

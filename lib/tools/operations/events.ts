@@ -14,7 +14,7 @@ import { SharedFills } from '../../jobs/lines/shared-fills.ts';
 import { followUp } from '../../jobs/outbox/follow-up.ts';
 import { Publisher } from '../../jobs/outbox/publisher.ts';
 import { findGivenUpTurn, type JobRow, parseJobId } from '../../jobs/row/job-row.ts';
-import { formatCommand, type Outcome, type Preview } from './action.ts';
+import { type ActionOutcome, formatCommand, type Preview } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { selectJobNames } from './catalog.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
@@ -147,7 +147,7 @@ export async function previewResend(source: JobSource): Promise<Preview> {
   };
 }
 
-export async function applyResend(source: JobSource): Promise<Outcome> {
+export async function applyResend(source: JobSource): Promise<ActionOutcome> {
   const backlog = await readBacklog(source, limits.resend);
   if (backlog.value.length === 0) return { kind: 'unchanged', message: say`${noBacklog}` };
   const { published, refusal } = await resendEvents(source, backlog.value);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
-import type { Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Store, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { useFakeCredentials } from '../support/credentials.ts';
 import { type StubResponse, startServer, startStubEndpoint } from '../support/stub-endpoint.ts';
 
@@ -19,7 +19,7 @@ const cancelled = (Message: string) =>
   });
 
 const openStore = (endpoint: string) => onAws({ endpoint, tables: { orders: 'orders' } }).store;
-const put = (pk: string): Write => ({
+const put = (pk: string): StoreWrite => ({
   kind: 'put',
   table: 'orders',
   key: { pk },

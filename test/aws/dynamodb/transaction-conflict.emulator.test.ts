@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { beforeAll, describe, it } from 'vitest';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import { createJobs, defineJob } from '../../../lib/index.ts';
 import { type DynamoError, startProxy } from '../support/proxy.ts';
 import { createTestResources, type TestResources } from '../support/resources.ts';
@@ -12,7 +12,7 @@ const orderedJob = defineJob({
   run: async () => {},
 });
 
-const create = (pk: string): Write => ({
+const create = (pk: string): StoreWrite => ({
   kind: 'put',
   table: 'own',
   key: { pk, sk: 'a' },
@@ -62,7 +62,7 @@ describe.concurrent('a write that DynamoDB turns away', () => {
 
 describe.concurrent('a write whose first response was lost', () => {
   /** Applies the first send and drops its response. The following sends get the errors. */
-  async function commitInDoubt(writes: readonly Write[], errors: readonly DynamoError[]) {
+  async function commitInDoubt(writes: readonly StoreWrite[], errors: readonly DynamoError[]) {
     await using proxy = await startProxy();
     const operation = writes.length === 1 ? 'PutItem' : 'TransactWriteItems';
     const holding = proxy.hold(operation, 'response');

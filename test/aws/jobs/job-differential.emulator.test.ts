@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { assertNever } from '../../../lib/core/assert-never.ts';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { addDuration, hours, minutes, seconds } from '../../../lib/core/time.ts';
 import { type Backend, createJobs, defineJob, isFailure, permanent } from '../../../lib/index.ts';
@@ -189,7 +189,7 @@ class JobDriver {
     return write && this.#commit(write);
   }
 
-  #commit(write: Write) {
+  #commit(write: StoreWrite) {
     return this.#backend.store.commit([write]);
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import { type Attempt, seconds } from '../../../lib/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
@@ -48,7 +48,7 @@ describe('progress notes', () => {
     const commit = backend.store.commit.bind(backend.store);
 
     const note = await runAndReadNote(backend, async (job) => {
-      let late: readonly Write[] = [];
+      let late: readonly StoreWrite[] = [];
       backend.store.commit = async (writes) => {
         late = writes;
         backend.store.commit = commit;

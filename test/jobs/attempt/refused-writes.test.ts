@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Store, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { createJobs, minutes, type TelemetryEvent } from '../../../lib/index.ts';
 import { buildRefusalWrite } from '../../../lib/jobs/engine/history.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
@@ -144,7 +144,7 @@ async function runSupersededJob(backend: TestBackend, commit: Store['commit'], n
   return { failedIds, duration: backend.clock.now() - started };
 }
 
-const isRefusalRecord = ([write]: readonly Write[]): boolean => write?.table === 'messages';
+const isRefusalRecord = ([write]: readonly StoreWrite[]): boolean => write?.table === 'messages';
 
 describe('a worker whose write was refused', () => {
   it('records the refusal with one put, which is not bound to the invocation', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import { minutes } from '../../../lib/index.ts';
 import { buildClaimWrite, claimJob, decideClaim } from '../../../lib/jobs/handler/claim.ts';
 import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
@@ -21,7 +21,7 @@ const expired = testTime(62_001);
 const cancelRequested = { cancelRequestedAt: testTime(1) };
 const crashedOften = runningJob({ crashes: 4 });
 
-const getGuards = ({ when }: Write) => when.map(({ guard }) => guard);
+const getGuards = ({ when }: StoreWrite) => when.map(({ guard }) => guard);
 
 describe('the write of a claim', () => {
   it('claims only a job that is queued for its command, and schedules no sweep', () => {

@@ -1,6 +1,6 @@
 import type { SQSRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import {
   type Attempt,
   type Backend,
@@ -43,7 +43,7 @@ const deliver = (
   );
 
 /** Whether the commit ends an attempt. */
-const isEnd = ([write]: readonly Write[]): boolean =>
+const isEnd = ([write]: readonly StoreWrite[]): boolean =>
   write?.kind === 'update' && String(Object(write.set).status ?? 'running') !== 'running';
 
 describe('a batch of commands', () => {
@@ -302,7 +302,7 @@ describe('a progress note', () => {
     const backend = createTestBackend();
     const signals: boolean[] = [];
     let notes = 0;
-    const isNote = ([write]: readonly Write[]) =>
+    const isNote = ([write]: readonly StoreWrite[]) =>
       write?.kind === 'update' && Object(write.set).progress !== undefined;
     const store = createUnreliableStore(backend.store, (writes) =>
       isNote(writes) && notes++ === 0 ? decide(writes) : 'arrives',

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import {
   type Backend,
   createJobs,
@@ -149,7 +149,7 @@ describe('a worker', () => {
       const job = countJob(completeWithInput);
       const record = await submitJob(backend, job);
       const { pk = '', sk = '' } = backend.storedJob('count', 'a') as { pk?: string; sk?: string };
-      const newer: Write = {
+      const newer: StoreWrite = {
         kind: 'update',
         table: 'jobs',
         key: { pk, sk },

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Store, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
@@ -115,7 +115,7 @@ describe('a progress note whose response arrives after the attempt’s end', () 
       respond = resolve;
     });
     const store: Store = Object.assign(Object.create(backend.store), {
-      commit: async (writes: readonly Write[]) => {
+      commit: async (writes: readonly StoreWrite[]) => {
         const commit = await backend.store.commit(writes);
         const [write] = writes;
         if (write?.kind === 'update' && Object(write.set).progress !== undefined) await late;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
-import type { Change, Key } from '../../../lib/core/ports/store.ts';
+import type { Key, RowChange } from '../../../lib/core/ports/store.ts';
 import { type Duration, days, defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
 import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
@@ -30,7 +30,7 @@ const keyOf = (name: string, key: string) => jobRowKey(createJobId(name, key));
 
 const scan = ({ backend }: LocalEnvironment) => collect(backend.store.scan('jobs'));
 
-const edit = ({ backend }: LocalEnvironment, key: Key, change: Change) =>
+const edit = ({ backend }: LocalEnvironment, key: Key, change: RowChange) =>
   backend.store.commit([{ table: 'jobs', key, when: [], ...change }]);
 
 async function deleteLineRows(local: LocalEnvironment, sortKey = /./): Promise<void> {

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Fields, Key, Row } from '../../../lib/core/ports/store.ts';
+import type { Key, Row, WrittenFields } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
@@ -81,7 +81,10 @@ describe("a forged row deletes none of another job's files", () => {
       local,
       keys,
       now,
-      victim: { id, incarnation: local.row(tables.jobs, jobRowKey(id))?.['incarnation'] } as Fields,
+      victim: {
+        id,
+        incarnation: local.row(tables.jobs, jobRowKey(id))?.['incarnation'],
+      } as WrittenFields,
       due: { dueKey: 'clean#0', dueAt: now },
       erased: { ...local.row(tables.jobs, ownKey), erasedAt: now },
       [Symbol.asyncDispose]: () => local[Symbol.asyncDispose](),

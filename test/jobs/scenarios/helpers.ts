@@ -1,4 +1,4 @@
-import type { Row, Write } from '../../../lib/core/ports/store.ts';
+import type { Row, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { jobIndexes, tables } from '../../../lib/core/resources/resources.ts';
 import { countRowBytes } from '../../../lib/core/values/dynamodb-json.ts';
 import { assembleParts, type SimulationHooks } from '../../../lib/local/assemble.ts';
@@ -14,7 +14,7 @@ export function startMetered(settings: LocalSettings<never, 'manual'>, hooks?: S
     query: store.query.bind(store),
     commit: store.commit.bind(store),
   };
-  const findRows = (writes: readonly Write[]) =>
+  const findRows = (writes: readonly StoreWrite[]) =>
     writes.map(({ table, key }) => store.rawRow(table, key));
   store.read = (table, key) => {
     meter.requests += 1;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Fields } from '../../../lib/core/ports/store.ts';
+import type { WrittenFields } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { days, defineJob, hours, type Job, minutes } from '../../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
@@ -29,7 +29,7 @@ const parent = defineJob({
 });
 
 /** Changes the row of a job as somebody would in the AWS console, or deletes it. */
-async function edit({ backend }: LocalEnvironment, job: Job, key: string, set?: Fields) {
+async function edit({ backend }: LocalEnvironment, job: Job, key: string, set?: WrittenFields) {
   const row = { table: tables.jobs, key: jobRowKey(createJobId(job.name, key)), when: [] };
   await backend.store.commit([set ? { ...row, kind: 'update', set } : { ...row, kind: 'delete' }]);
 }

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
+import type { CommitResult, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { type Attempt, createJobs, type Duration, defineJob } from '../../../lib/index.ts';
 import { getDefinition } from '../../../lib/jobs/definition/job-definition.ts';
 import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
@@ -76,5 +76,5 @@ export function interceptWrite(
   };
 }
 
-export const setsField = (write: Write, field: string): boolean =>
+export const setsField = (write: StoreWrite, field: string): boolean =>
   write.kind === 'update' && field in (write.set ?? {});

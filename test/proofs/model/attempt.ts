@@ -1,5 +1,5 @@
 import { fatal } from '../../../lib/core/failures/failure.ts';
-import type { CommitResult, Row, Write } from '../../../lib/core/ports/store.ts';
+import type { CommitResult, Row, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { hours, type Instant, minutes, permanent } from '../../../lib/index.ts';
 import { type Ending, endingLeavesOrphans } from '../../../lib/jobs/attempt/ending.ts';
@@ -49,7 +49,7 @@ interface Running {
 export interface SentWrite {
   /** The name of the write in the table of guards. */
   readonly name: string;
-  readonly write: Write;
+  readonly write: StoreWrite;
   readonly writer: Writer;
   /** The incarnation of the job for which it was built. */
   readonly incarnation: string;
@@ -181,7 +181,7 @@ function advanceWaits(attempt: Running, names: readonly string[]): readonly Choi
   ];
 }
 
-function startSave(attempt: Running, name: string, write: Write): Choice {
+function startSave(attempt: Running, name: string, write: StoreWrite): Choice {
   const sent = required(send(attempt, name, write).sent);
   return { attempt: { ...attempt, save: sent }, sent };
 }
@@ -215,7 +215,7 @@ export const getNewStatus = ({ kind }: Ending): JobRow['status'] =>
 const adjustEnding = (job: RunningJob, ending: Ending): Ending =>
   applyCancelRequest(job, applyNewNotification(job, ending));
 
-function send(attempt: Running, name: string, write: Write): Choice {
+function send(attempt: Running, name: string, write: StoreWrite): Choice {
   const { job, ending } = attempt;
   return {
     attempt,

@@ -1,5 +1,5 @@
 import type { StoredEvent } from '../../../lib/core/cloud-event.ts';
-import type { Row, Write } from '../../../lib/core/ports/store.ts';
+import type { Row, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { resolveTable } from '../../../lib/core/ports/table.ts';
 import type { JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';
@@ -16,14 +16,14 @@ import { listViolations } from './explore.ts';
 export function checkProjections({ id, incarnation, events }: JobRow): readonly string[] {
   const pairs = events.flatMap((last) => events.map((next) => [last, next] as const));
   const identity = { job: id, incarnation };
-  const snapshotWrite = ({ version }: StoredEvent): Write =>
+  const snapshotWrite = ({ version }: StoredEvent): StoreWrite =>
     buildSnapshotWrite(
       'own',
       { kind: 'put', key: { pk: id, sk: 'row' }, fields: {} },
       { ...identity, version },
       testTime(0),
     );
-  const cursorWrite = ({ sequence }: StoredEvent): Write => {
+  const cursorWrite = ({ sequence }: StoredEvent): StoreWrite => {
     const range = { ...identity, firstSequence: sequence, lastSequence: sequence };
     return buildCursorWrite({ name: 'sums', cursorTable: resolveTable('own') }, range, testTime(0));
   };
@@ -40,7 +40,7 @@ export function checkProjections({ id, incarnation, events }: JobRow): readonly 
   });
 }
 
-const isAcceptedAfter = (write: Write, before: Write): boolean => {
+const isAcceptedAfter = (write: StoreWrite, before: StoreWrite): boolean => {
   const row: Row | undefined = applyWrite(before, undefined);
   return write.when.every((guard) => evaluateCondition(guard, row));
 };

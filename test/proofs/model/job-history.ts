@@ -1,5 +1,5 @@
 import { assertNever } from '../../../lib/core/assert-never.ts';
-import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
+import type { CommitResult, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { type Duration, type Instant, minutes } from '../../../lib/index.ts';
 import type { Ending } from '../../../lib/jobs/attempt/ending.ts';
@@ -100,7 +100,7 @@ export class JobHistory {
   readonly #orphans = new Set<string>();
   /** Objects that could still become the result when they were uploaded. */
   readonly #timelyUploads = new Set<string>();
-  readonly #sentWrites: { readonly write: Write; readonly writer: Writer }[] = [];
+  readonly #sentWrites: { readonly write: StoreWrite; readonly writer: Writer }[] = [];
   /** The attempt that completed or failed the job, until the job is retried or re-created. */
   #winner: string | undefined;
   #elapsed = 0;
@@ -241,7 +241,11 @@ export class JobHistory {
     await this.#carryOut(crash);
   }
 
-  async #update({ attempt }: Worker, delivery: Delivery, buildWrite: (job: RunningJob) => Write) {
+  async #update(
+    { attempt }: Worker,
+    delivery: Delivery,
+    buildWrite: (job: RunningJob) => StoreWrite,
+  ) {
     if (attempt === undefined || attempt.ending !== undefined) return;
     await this.#sendAsOwner(attempt, buildWrite(attempt.job), 'running', delivery);
   }
@@ -275,7 +279,7 @@ export class JobHistory {
 
   async #sendAsOwner(
     attempt: WorkerAttempt,
-    write: Write,
+    write: StoreWrite,
     newStatus: JobRow['status'],
     delivery: Delivery,
   ) {
@@ -319,14 +323,14 @@ export class JobHistory {
     await this.#commit(write, writer);
   }
 
-  async #send(write: Write, writer: Writer, delivery: Delivery): Promise<CommitResult> {
+  async #send(write: StoreWrite, writer: Writer, delivery: Delivery): Promise<CommitResult> {
     if (delivery === 'request-lost') return { kind: 'unconfirmed' };
     const commit = await this.#commit(write, writer);
     return delivery === 'response-lost' ? { kind: 'unconfirmed' } : commit;
   }
 
   /** Commits a write, and checks the invariants if the store accepts it. */
-  async #commit(write: Write, writer: Writer): Promise<CommitResult> {
+  async #commit(write: StoreWrite, writer: Writer): Promise<CommitResult> {
     const before = this.#store.peek('jobs', rowKey);
     const commit = await this.#store.commit([write]);
     if (commit.kind !== 'committed') return commit;

@@ -1,5 +1,5 @@
 import type { Random } from '../../../lib/core/ports/clock.ts';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { days, type Instant, isFailure } from '../../../lib/index.ts';
 import {
@@ -31,7 +31,7 @@ export interface OutsideDecision {
   /** The name of the write in the table of guards. */
   readonly name: string;
   readonly kind: string;
-  readonly write?: Write | undefined;
+  readonly write?: StoreWrite | undefined;
 }
 
 export function decideAsOperator(job: JobRow, action: OperatorAction): OutsideDecision {

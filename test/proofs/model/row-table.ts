@@ -1,4 +1,4 @@
-import type { Condition, Row, Write } from '../../../lib/core/ports/store.ts';
+import type { Row, StoreCondition, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { canonicalJson } from '../../../lib/core/values/canonical-json.ts';
 import { days } from '../../../lib/index.ts';
 import { isOrphan, listNeededKeys } from '../../../lib/jobs/candidates.ts';
@@ -71,7 +71,7 @@ export class RowTable {
 }
 
 /** Applies a write as the in-memory store does, and sorts the row's fields so that equal rows get the same id. */
-function commit(write: Write, before: Row | undefined): StoreResponse {
+function commit(write: StoreWrite, before: Row | undefined): StoreResponse {
   if (!write.when.every((condition) => evaluateCondition(condition, before)))
     return { kind: 'refused', index: 0, ...(before && { row: before }) };
   const row = applyWrite(write, before);
@@ -85,7 +85,7 @@ function parseJob(row: Row | undefined): JobRow | undefined {
   return row && parseJobRow(row);
 }
 
-function staysFalse(condition: Condition, job: JobRow, checksIncarnation: boolean): boolean {
+function staysFalse(condition: StoreCondition, job: JobRow, checksIncarnation: boolean): boolean {
   if (condition.kind === 'absent' && condition.field === undefined) return true;
   if (condition.kind !== 'equals') return false;
   const { field, value } = condition;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Store, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { days } from '../../../lib/index.ts';
 import { batchKey, outcomeField } from '../../../lib/jobs/row/batches.ts';
 import { parent, plain, race } from './jobs.ts';
@@ -8,8 +8,10 @@ import type { Stage } from './stage.ts';
 
 const batch = toRow(/^children#/);
 /** The transaction that creates the 21st child. */
-const secondBatch = (write: Write) => toRow(/^children#.*#0001$/)(write) || creating('c20')(write);
-const beginningOfWait = (write: Write) => 'set' in write && Object(write.set).reason === 'children';
+const secondBatch = (write: StoreWrite) =>
+  toRow(/^children#.*#0001$/)(write) || creating('c20')(write);
+const beginningOfWait = (write: StoreWrite) =>
+  'set' in write && Object(write.set).reason === 'children';
 
 const submitParent = (stage: Stage, count: number, first?: 'fail' | 'sleep') =>
   stage.client().submit(parent, { key: 'p', input: { count, child: first ? { first } : {} } });

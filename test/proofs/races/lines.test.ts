@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { days, hours } from '../../../lib/index.ts';
 import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
@@ -12,7 +12,7 @@ import { creating, toRow } from './racing-store.ts';
 
 const slot = toRow(/ slot#/);
 const entry = toRow(/ waiting#/);
-const completion = (write: Write) =>
+const completion = (write: StoreWrite) =>
   write.kind === 'update' && Object(write.set).status === 'succeeded';
 
 describe('the order of a group', () => {

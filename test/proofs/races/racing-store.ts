@@ -4,13 +4,13 @@ import {
   type Row,
   type RowQuery,
   type Store,
-  type Write,
+  type StoreWrite,
 } from '../../../lib/core/ports/store.ts';
 import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { type HeldRow, RowHeldError } from '../../../lib/local/dynamodb/open-transaction.ts';
 
 type Action = () => Promise<unknown>;
-type WriteFilter = (write: Write) => boolean;
+type WriteFilter = (write: StoreWrite) => boolean;
 
 /** Selects the writes to rows whose key, written as `<pk> <sk>`, matches a pattern. */
 export const toRow =
@@ -67,7 +67,7 @@ export class RacingStore implements Store {
   readonly scan: Store['scan'] = (table) => this.#store.scan(table);
 
   /** It takes no scope, because a request that is under way can arrive after the end of its invocation. */
-  async commit(writes: readonly Write[]): Promise<CommitResult> {
+  async commit(writes: readonly StoreWrite[]): Promise<CommitResult> {
     const delay = this.#delay;
     if (delay !== undefined && writes.some(delay.filter)) {
       this.#delay = undefined;
@@ -95,12 +95,12 @@ export class RacingStore implements Store {
     return rows;
   }
 
-  #split(writes: readonly Write[]) {
+  #split(writes: readonly StoreWrite[]) {
     const isHidden = this.#isHidden;
     if (isHidden === undefined || !writes.some(isHidden)) return undefined;
     this.#isHidden = undefined;
     return (rows: readonly HeldRow[]) => {
-      this.#hiddenRows = rows.filter((_, index) => isHidden(writes[index] as Write));
+      this.#hiddenRows = rows.filter((_, index) => isHidden(writes[index] as StoreWrite));
       for (const row of rows) if (!this.#hiddenRows.includes(row)) row.release();
     };
   }

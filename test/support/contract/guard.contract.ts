@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Condition, Row, Write } from '../../../lib/core/ports/store.ts';
+import type { Row, StoreCondition, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 
 /** A conditional write, and the rows to try it on. `undefined` stands for a missing row. */
 export interface GuardedWrite {
-  readonly write: () => Write | undefined;
+  readonly write: () => StoreWrite | undefined;
   /** The write must succeed on each of these rows. */
   readonly on: readonly (Row | undefined)[];
   /** For each guard name, a row on which only this condition fails. */
@@ -16,7 +16,7 @@ export interface GuardedWrite {
  * change.
  */
 export function guardContract(name: string, { write, on, refused }: GuardedWrite): void {
-  const buildWrite = (): Write => write() ?? expect.fail('there is no write');
+  const buildWrite = (): StoreWrite => write() ?? expect.fail('there is no write');
 
   describe(name, () => {
     it('is committed on the rows that it is meant for', async () => {
@@ -40,7 +40,7 @@ export function guardContract(name: string, { write, on, refused }: GuardedWrite
   });
 }
 
-async function commitOnRow(write: Write, row: Row | undefined) {
+async function commitOnRow(write: StoreWrite, row: Row | undefined) {
   const { table, key } = write;
   const store = new MemoryStore({ [table]: {} });
   if (row !== undefined) await store.commit([{ table, key, when: [], kind: 'put', fields: row }]);
@@ -50,7 +50,10 @@ async function commitOnRow(write: Write, row: Row | undefined) {
 }
 
 /** Removes the conditions with this guard name, also inside `any`. */
-const removeGuard = (guardName: string, when: readonly Condition[]): readonly Condition[] =>
+const removeGuard = (
+  guardName: string,
+  when: readonly StoreCondition[],
+): readonly StoreCondition[] =>
   when
     .filter(({ guard: name }) => name !== guardName)
     .map((condition) =>
@@ -62,7 +65,7 @@ const removeGuard = (guardName: string, when: readonly Condition[]): readonly Co
         : condition,
     );
 
-const listGuardNames = (when: readonly Condition[]): readonly string[] =>
+const listGuardNames = (when: readonly StoreCondition[]): readonly string[] =>
   when.flatMap((condition) => [
     condition.guard,
     ...(condition.kind === 'any' ? listGuardNames(condition.alternatives.flat()) : []),

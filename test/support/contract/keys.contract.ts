@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { Condition, Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Store, StoreCondition, StoreWrite } from '../../../lib/core/ports/store.ts';
 import type { PrimaryKey, TableReference } from '../../../lib/core/ports/table.ts';
 import {
   defineConsumer,
@@ -62,8 +62,8 @@ const cases: readonly KeyCase[] = [
 
 const job = createCopyJobRow('a', { events: 3 });
 const events = getEnvelopes(job);
-const absent: Condition = { kind: 'absent', guard: 'new' };
-const present: Condition = { kind: 'present', guard: 'known' };
+const absent: StoreCondition = { kind: 'absent', guard: 'new' };
+const present: StoreCondition = { kind: 'present', guard: 'known' };
 
 /** Runs writes, handlers and projections on tables whose keys are not `pk` and `sk`. */
 export function keysContract(
@@ -81,7 +81,7 @@ export function keysContract(
       const holdsRecords = table.partitionKey.type !== 'number';
       const locate = (n: number) => ({ table: table.name, key: buildKey(n) });
       const read = (n: number) => store.read(table.name, buildKey(n));
-      const increment = (n: number): Write => ({
+      const increment = (n: number): StoreWrite => ({
         ...locate(n),
         kind: 'update',
         when: [],
@@ -115,8 +115,8 @@ export function keysContract(
       ];
 
       it('creates a row only once, and deletes it only if it exists', async () => {
-        const put: Write = { ...locate(1), kind: 'put', when: [absent], fields: { a: 1 } };
-        const deletion: Write = { ...locate(1), kind: 'delete', when: [present] };
+        const put: StoreWrite = { ...locate(1), kind: 'put', when: [absent], fields: { a: 1 } };
+        const deletion: StoreWrite = { ...locate(1), kind: 'delete', when: [present] };
         const row = { ...buildKey(1), a: 1 };
 
         expect(await store.commit([put])).toEqual({ kind: 'committed', row });

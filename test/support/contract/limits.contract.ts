@@ -1,15 +1,15 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect } from 'vitest';
-import type { Condition, Row, Write } from '../../../lib/core/ports/store.ts';
+import type { Row, StoreCondition, StoreWrite } from '../../../lib/core/ports/store.ts';
 import type { Json } from '../../../lib/core/values/json.ts';
 import { expectDeviations } from './deviations.ts';
 import type { StoreFixture } from './store.contract.ts';
 
-type Update = Partial<Extract<Write, { readonly kind: 'update' }>>;
+type Update = Partial<Extract<StoreWrite, { readonly kind: 'update' }>>;
 
 const nested = (lists: number): Json => (lists === 0 ? 1 : [nested(lists - 1)]);
 
-const present: Condition = { kind: 'present', guard: 'there' };
+const present: StoreCondition = { kind: 'present', guard: 'there' };
 
 /**
  * The tests that every store must pass at DynamoDB's limits. They were found by comparing two stores on random
@@ -26,14 +26,14 @@ export function limitsContract(
     const { store, prefix } = await open();
     testCount += 1;
     const pk = `${prefix}-${testCount}`;
-    const put = (fields: Row, sk = 'row', table = 'own'): Write => ({
+    const put = (fields: Row, sk = 'row', table = 'own'): StoreWrite => ({
       kind: 'put',
       table,
       key: { pk, sk },
       when: [],
       fields,
     });
-    const update = (change: Update, sk = 'row'): Write => ({
+    const update = (change: Update, sk = 'row'): StoreWrite => ({
       kind: 'update',
       table: 'own',
       key: { pk, sk },
@@ -220,7 +220,7 @@ export function limitsContract(
     it('accepts keys of 2,048 and 1,024 bytes, but no longer ones', async () => {
       const { store, put } = await setUp();
       const [longPk, longSk] = ['ü'.repeat(1024), 'ü'.repeat(512)];
-      const putWithKey = (pk: string, sk: string): Write => ({ ...put({}), key: { pk, sk } });
+      const putWithKey = (pk: string, sk: string): StoreWrite => ({ ...put({}), key: { pk, sk } });
 
       expect((await store.commit([putWithKey(longPk, longSk)])).kind).toBe('committed');
       for (const write of [putWithKey(`${longPk}x`, 'a'), putWithKey('a', `${longSk}x`)])

@@ -1,13 +1,19 @@
 import fc from 'fast-check';
 import { isFailure } from '../../../lib/core/failures/failure.ts';
-import type { Condition, Row, RowQuery, Store, Write } from '../../../lib/core/ports/store.ts';
+import type {
+  Row,
+  RowQuery,
+  Store,
+  StoreCondition,
+  StoreWrite,
+} from '../../../lib/core/ports/store.ts';
 import type { PrimaryKey } from '../../../lib/core/ports/table.ts';
 import type { Json } from '../../../lib/core/values/json.ts';
 import { collect } from '../collect.ts';
 
 /** One call of a store, on keys that are relative to a prefix. */
 export type StoreCall =
-  | { readonly kind: 'commit'; readonly writes: readonly Write[] }
+  | { readonly kind: 'commit'; readonly writes: readonly StoreWrite[] }
   | { readonly kind: 'read'; readonly table: string; readonly key: PrimaryKey }
   | { readonly kind: 'query'; readonly table: string; readonly query: RowQuery }
   | { readonly kind: 'scan'; readonly table: string };
@@ -64,10 +70,10 @@ const fields = fc.oneof(
   },
 );
 
-const condition = fc.letrec<{ one: Condition }>((tie) => {
+const condition = fc.letrec<{ one: StoreCondition }>((tie) => {
   const fieldName = fc.oneof(field, fc.constantFrom('pk', 'sk'));
   return {
-    one: fc.oneof<fc.Arbitrary<Condition>[]>(
+    one: fc.oneof<fc.Arbitrary<StoreCondition>[]>(
       fc.record({ kind: fc.constantFrom('absent', 'present'), guard }),
       fc.record({ kind: fc.constantFrom('absent', 'present'), field: fieldName, guard }),
       fc.record({
@@ -89,7 +95,7 @@ const when = fc.oneof(
   { weight: 1, arbitrary: fc.array(condition, { maxLength: 2 }) },
 );
 
-type Update = Extract<Write, { readonly kind: 'update' }>;
+type Update = Extract<StoreWrite, { readonly kind: 'update' }>;
 
 const update = fc.record(
   {
@@ -114,7 +120,7 @@ function requireRowIfEmpty(write: Update): Update {
   return { ...write, when: [...write.when, { kind: 'present', guard: 'known' }] };
 }
 
-const write = fc.oneof<fc.WeightedArbitrary<Write>[]>(
+const write = fc.oneof<fc.WeightedArbitrary<StoreWrite>[]>(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('put'), table, key, when, fields }) },
   { weight: 3, arbitrary: update.map(requireRowIfEmpty) },
   {
@@ -215,7 +221,7 @@ async function sendCall(store: Store, call: StoreCall, prefix: string): Promise<
 }
 
 /** All runs share the index `due`, so its shards get the prefix too. */
-function prefixWrite(item: Write, rowKey: PrimaryKey, prefix: string): Write {
+function prefixWrite(item: StoreWrite, rowKey: PrimaryKey, prefix: string): StoreWrite {
   const prefixShard = ({ dueKey, ...row }: Row): Row =>
     typeof dueKey === 'string' ? { ...row, dueKey: `${prefix}${dueKey}` } : { ...row, dueKey };
   if (item.kind === 'put') return { ...item, key: rowKey, fields: prefixShard(item.fields as Row) };

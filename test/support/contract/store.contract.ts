@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Condition, Key, Row, Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Key, Row, Store, StoreCondition, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { LongDecimal } from '../../../lib/core/values/dynamodb-number.ts';
 import { collect } from '../collect.ts';
 
@@ -18,14 +18,17 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
     testCount += 1;
     const pk = `${prefix}-${testCount}`;
     const key = (sk = 'row'): Key => ({ pk, sk });
-    const put = (fields: Row, sk?: string, when: readonly Condition[] = []): Write => ({
+    const put = (fields: Row, sk?: string, when: readonly StoreCondition[] = []): StoreWrite => ({
       kind: 'put',
       table: 'own',
       key: key(sk),
       fields,
       when,
     });
-    const update = (change: Partial<Extract<Write, { kind: 'update' }>>, sk?: string): Write => ({
+    const update = (
+      change: Partial<Extract<StoreWrite, { kind: 'update' }>>,
+      sk?: string,
+    ): StoreWrite => ({
       kind: 'update',
       table: 'own',
       key: key(sk),
@@ -150,7 +153,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
       expect(created).toMatchObject({ kind: 'committed', row: { a: 1 } });
     });
 
-    it.each<[string, Condition, boolean]>([
+    it.each<[string, StoreCondition, boolean]>([
       ['equals, which holds', { kind: 'equals', field: 'n', value: 2, guard: 'w' }, true],
       ['equals, which fails', { kind: 'equals', field: 'n', value: 3, guard: 'w' }, false],
       ['equals, of another type', { kind: 'equals', field: 'n', value: '2', guard: 'w' }, false],
@@ -216,7 +219,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
       );
     });
 
-    it.each<[string, Condition, boolean]>([
+    it.each<[string, StoreCondition, boolean]>([
       [
         'greater',
         { kind: 'greater', field: 'n', value: Number.MAX_SAFE_INTEGER, guard: 'w' },
@@ -282,7 +285,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
     it('writes all or nothing, and returns the first refused write with its row', async () => {
       const { store, put, update, key, read } = await setUp();
       await store.commit([put({ n: 1 }, 'b')]);
-      const never: Condition = { kind: 'equals', field: 'n', value: 9, guard: 'never' };
+      const never: StoreCondition = { kind: 'equals', field: 'n', value: 9, guard: 'never' };
 
       const refused = await store.commit([
         put({}, 'a'),
@@ -303,7 +306,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
     it('deletes a row only if the condition holds', async () => {
       const { store, put, key, read } = await setUp();
       await store.commit([put({ n: 1 })]);
-      const remove = (value: number): Write => ({
+      const remove = (value: number): StoreWrite => ({
         kind: 'delete',
         table: 'own',
         key: key(),
@@ -368,7 +371,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
     it('throws for no writes, more than 100 writes, two writes to one row, and an empty key', async () => {
       const { store, put, key } = await setUp();
       const many = Array.from({ length: 101 }, (_, i) => put({}, String(i)));
-      const empty: Write = { ...put({}), key: { ...key(), sk: '' } };
+      const empty: StoreWrite = { ...put({}), key: { ...key(), sk: '' } };
 
       await expect(store.commit([])).rejects.toMatchObject({ code: 'writes-too-many' });
       await expect(store.commit(many)).rejects.toMatchObject({ code: 'writes-too-many' });
@@ -411,7 +414,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
     it('updates a sparse index when a key field changes or is removed', async () => {
       const { store, pk } = await setUp();
       const key = { pk, sk: 'row' };
-      const change = (part: Partial<Extract<Write, { kind: 'update' }>>): Write => ({
+      const change = (part: Partial<Extract<StoreWrite, { kind: 'update' }>>): StoreWrite => ({
         kind: 'update',
         table: 'jobs',
         key,
@@ -434,7 +437,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
 
     it('queries a sparse index in order, without the rows that lack its keys', async () => {
       const { store, pk } = await setUp();
-      const job = (sk: string, fields: Row): Write => ({
+      const job = (sk: string, fields: Row): StoreWrite => ({
         kind: 'put',
         table: 'jobs',
         key: { pk, sk },

@@ -1,6 +1,6 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import type { Key, Row, Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Key, Row, Store, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { type AttributeValue, unmarshall } from '../../../lib/core/values/dynamodb-json.ts';
 
 /** A store whose table `jobs` has a stream with new and old images. */
@@ -23,13 +23,13 @@ export function streamContract(name: string, open: () => Promise<StreamFixture>)
       table: 'jobs',
       key: { pk, sk },
     });
-    const put = (fields: Row, sk = 'row'): Write => ({
+    const put = (fields: Row, sk = 'row'): StoreWrite => ({
       kind: 'put',
       ...locate(sk),
       fields,
       when: [],
     });
-    const add = (amount: number, sk = 'row'): Write => ({
+    const add = (amount: number, sk = 'row'): StoreWrite => ({
       kind: 'update',
       ...locate(sk),
       add: { n: amount },

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { addDuration, seconds } from '../../../lib/core/time.ts';
 import { createJobs, defineJob } from '../../../lib/index.ts';
 import { VirtualClock } from '../../../lib/local/time/virtual-clock.ts';
-import type { DevEvent, Outcome } from '../../../lib/tools/dev/events.ts';
+import type { AttemptReport, DevEvent } from '../../../lib/tools/dev/events.ts';
 import { formatJobCounts } from '../../../lib/tools/dev/job-counts.ts';
 import { Terminal } from '../../../lib/tools/dev/terminal.ts';
 import { testTime } from '../../support/job-rows.ts';
@@ -34,7 +34,10 @@ function openTerminal(hasColor = false) {
 }
 
 const error = { id: 'TypeError.1', name: 'TypeError', text: 'TypeError: no vat' };
-const outcome = (kind: Outcome['outcome'], fields: Partial<Outcome> = {}): Outcome => ({
+const outcome = (
+  kind: AttemptReport['outcome'],
+  fields: Partial<AttemptReport> = {},
+): AttemptReport => ({
   kind: 'outcome',
   name: 'invoice',
   outcome: kind,

@@ -3,7 +3,7 @@
 
 import type { GroupId, JobId } from '../../../lib/core/ids.ts';
 import type { Backend } from '../../../lib/core/ports/backend.ts';
-import type { Write } from '../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { type Instant, maxTime } from '../../../lib/core/time.ts';
 import { formatLine } from '../../../lib/jobs/definition/line-settings.ts';
@@ -175,13 +175,13 @@ function createJob(
   } as JobRow;
 }
 
-const put = (job: JobRow): Write => buildPut(job, []);
+const put = (job: JobRow): StoreWrite => buildPut(job, []);
 
 /** @param build - returns one or two writes */
 async function commitAll(
   { store }: Ground,
   count: number,
-  build: (i: number) => readonly Write[],
+  build: (i: number) => readonly StoreWrite[],
 ): Promise<void> {
   for (let first = 0; first < count; first += 50) {
     const writes = Array.from({ length: Math.min(50, count - first) }, (_, i) => build(first + i));

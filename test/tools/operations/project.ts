@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { onTestFinished } from 'vitest';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
-import type { Store, Write } from '../../../lib/core/ports/store.ts';
+import type { Store, StoreWrite } from '../../../lib/core/ports/store.ts';
 import {
   days,
   defineJob,
@@ -142,7 +142,7 @@ interface Hooks {
   /** Gets the partition key of each read and query. */
   read?(pk: string): void;
   /** The commit waits for it. */
-  commit?(writes: readonly Write[]): Promise<unknown>;
+  commit?(writes: readonly StoreWrite[]): Promise<unknown>;
 }
 
 /** Returns a source whose store calls the hooks before each request, and refuses to scan. */

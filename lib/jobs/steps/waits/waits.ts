@@ -1,5 +1,5 @@
 import { fatal } from '../../../core/failures/failure.ts';
-import type { Write } from '../../../core/ports/store.ts';
+import type { StoreWrite } from '../../../core/ports/store.ts';
 import { durations } from '../../../core/resources/resources.ts';
 import {
   addDuration,
@@ -47,7 +47,7 @@ export function decideWaitOutcome(
   job: RunningJob,
   { name, record }: OpenWait,
   now: Instant,
-): Write | undefined {
+): StoreWrite | undefined {
   if (hasOutcome(job, name)) return undefined;
   const save = (outcome?: Pick<WaitRecord, 'notificationId'>) =>
     buildSaveWrite(job, { [recordField('wait', name)]: { ...record, ...outcome, endedAt: now } });

@@ -1,5 +1,5 @@
 import { assertNever } from '../../../core/assert-never.ts';
-import type { Outcome, Preview } from '../action.ts';
+import type { ActionOutcome, Preview } from '../action.ts';
 import { applyResend, previewResend } from '../events.ts';
 import type { Source } from '../source.ts';
 import { applyMessageAction, previewMessageAction } from './failing-messages.ts';
@@ -27,7 +27,7 @@ export function previewQueueAction(source: Source, action: QueueAction): Promise
 }
 
 /** Performs an action. The same request a second time has no further effect. */
-export function applyQueueAction(source: Source, action: QueueAction): Promise<Outcome> {
+export function applyQueueAction(source: Source, action: QueueAction): Promise<ActionOutcome> {
   switch (action.kind) {
     case 'redrive':
     case 'purge':

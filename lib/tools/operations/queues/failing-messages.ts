@@ -3,7 +3,7 @@
 import { nameError } from '../../../core/failures/error-names.ts';
 import { toMessageGroupId } from '../../../core/ids.ts';
 import { tryCommit } from '../../../core/ports/commit.ts';
-import type { Write } from '../../../core/ports/store.ts';
+import type { StoreWrite } from '../../../core/ports/store.ts';
 import { tables } from '../../../core/resources/resources.ts';
 import { thresholds } from '../../../core/telemetry/metric-names.ts';
 import { days, elapsed, type Instant, seconds } from '../../../core/time.ts';
@@ -14,7 +14,7 @@ import {
   listFailurePartitions,
   parseFailureRow,
 } from '../../../queues/failure-rows.ts';
-import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import { type ActionOutcome, formatCommand, type Preview } from '../action.ts';
 import { isQueueOrConsumer, narrowCatalog } from '../catalog.ts';
 import { formatAge, formatDistance, shortenMessage } from '../format.ts';
 import { itemsPerShard, readShards } from '../jobs/indexes.ts';
@@ -162,7 +162,10 @@ export async function previewMessageAction(
   };
 }
 
-export async function applyMessageAction(source: Source, action: MessageAction): Promise<Outcome> {
+export async function applyMessageAction(
+  source: Source,
+  action: MessageAction,
+): Promise<ActionOutcome> {
   checkReason(action.reason);
   const { queue, message } = await findFirstMessage(source, action);
   const isSkip = action.kind === 'skip-message';
@@ -202,7 +205,7 @@ async function saveSkip(
   id: string,
   reason = 'no reason was given',
 ) {
-  const write: Write = {
+  const write: StoreWrite = {
     table: tables.messages,
     key: failureRowKey(getSqsName(queue), id),
     when: [{ kind: 'present', guard: 'still-failing' }],

@@ -1,4 +1,4 @@
-import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import { type ActionOutcome, formatCommand, type Preview } from '../action.ts';
 import { formatCount } from '../format.ts';
 import type { Source } from '../source.ts';
 import { code, listParts, say, type Text } from '../text.ts';
@@ -35,7 +35,10 @@ export async function previewPauseAction(source: Source, action: PauseAction): P
 }
 
 /** Disables or enables the event source mappings of a queue. It doesn't wait for Lambda to apply that. */
-export async function applyPauseAction(source: Source, action: PauseAction): Promise<Outcome> {
+export async function applyPauseAction(
+  source: Source,
+  action: PauseAction,
+): Promise<ActionOutcome> {
   const { queue, updates, obstacle } = await planChange(source, action);
   if (obstacle !== undefined) return obstacle;
   for (const { id } of updates) await source.queues.setMappingEnabled(id, action.kind === 'resume');
@@ -53,8 +56,11 @@ async function planChange(source: Source, { kind, queue: name }: PauseAction) {
   const { pending, final } = mappingStates[kind];
   // Lambda rejects an update while the same change is under way.
   const updates = mappings.filter(({ state }) => state !== pending && state !== final);
-  const createOutcome = (outcome: Outcome['kind'], message: Text) => ({ kind: outcome, message });
-  let obstacle: Outcome | undefined;
+  const createOutcome = (outcome: ActionOutcome['kind'], message: Text) => ({
+    kind: outcome,
+    message,
+  });
+  let obstacle: ActionOutcome | undefined;
   if (mappings.length === 0)
     obstacle = createOutcome(
       'refused',

@@ -1,7 +1,7 @@
 import { fatal } from '../../../core/failures/failure.ts';
 import { parseGroupId } from '../../../core/ids.ts';
 import type { OutgoingMessage, Sender } from '../../../core/ports/sender.ts';
-import type { Outcome } from '../action.ts';
+import type { ActionOutcome } from '../action.ts';
 import type { Source } from '../source.ts';
 import { findQueue } from './find-queue.ts';
 
@@ -9,7 +9,7 @@ import { findQueue } from './find-queue.ts';
 export async function sendMessage(
   source: Source,
   { queue, group, body }: { queue: string; group?: string | undefined; body: string },
-): Promise<Outcome> {
+): Promise<ActionOutcome> {
   const { sender, random } = source.backend;
   const { arn } = await source.queues.describe((await findQueue(source, queue)).address);
   const id = random.ulid();

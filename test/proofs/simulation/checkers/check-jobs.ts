@@ -1,4 +1,4 @@
-import type { Write } from '../../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../../lib/core/ports/store.ts';
 import { tables } from '../../../../lib/core/resources/resources.ts';
 import type { TelemetryEvent } from '../../../../lib/core/telemetry/telemetry-event.ts';
 import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/candidates.ts';
@@ -149,7 +149,7 @@ export function createCostChecker({ faults }: LocalParts): Checker {
   const writesByJob = new Map<string, number>();
   let hadTimeout = false;
 
-  function countWrite(write: Write, { actor, result }: EffectOf<'commit'>): void {
+  function countWrite(write: StoreWrite, { actor, result }: EffectOf<'commit'>): void {
     const isOptional = isProgressWrite(write) || isSaveWrite(write) || isRenewalWrite(write);
     if (write.table !== tables.jobs || write.key['sk'] !== 'job' || isOptional) return;
     const pk = String(write.key['pk']);
@@ -177,6 +177,6 @@ export function createCostChecker({ faults }: LocalParts): Checker {
   };
 }
 
-function isSaveWrite(write: Write): boolean {
+function isSaveWrite(write: StoreWrite): boolean {
   return write.kind === 'update' && Object.keys(write.set ?? {}).some(isSavedField);
 }

@@ -1,4 +1,4 @@
-import type { Condition, Row } from '../../../../lib/core/ports/store.ts';
+import type { Row, StoreCondition } from '../../../../lib/core/ports/store.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { Effect } from '../../../../lib/local/recorder.ts';
 import type { Inspector } from '../../../../lib/local/simulation/plan.ts';
@@ -81,7 +81,7 @@ function listCounterNames(effect: Effect): readonly string[] {
   return [response, ...listFailedGuards(writes[result.index]?.when, oldRows[result.index])];
 }
 
-function listFailedGuards(conditions?: readonly Condition[], row?: Row): readonly string[] {
+function listFailedGuards(conditions?: readonly StoreCondition[], row?: Row): readonly string[] {
   return findFailedConditions(conditions, row).flatMap((condition) => [
     `guard ${condition.guard}`,
     ...(condition.kind === 'any' ? listFailedGuards(condition.alternatives.flat(), row) : []),

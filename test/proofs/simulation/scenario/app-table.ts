@@ -1,4 +1,4 @@
-import type { Condition, Write } from '../../../../lib/core/ports/store.ts';
+import type { StoreCondition, StoreWrite } from '../../../../lib/core/ports/store.ts';
 import { definePlainTable } from '../../../support/tables.ts';
 
 /** The table to which the scenario's jobs and message handlers write. */
@@ -17,8 +17,8 @@ export const bugIsFixedCheck = {
 } as const;
 
 /** The version keeps a request that arrives late from undoing a newer one. */
-export function buildBugStatusWrite(status: BugStatus, version: number): Write {
-  const alternatives: Condition[][] = [
+export function buildBugStatusWrite(status: BugStatus, version: number): StoreWrite {
+  const alternatives: StoreCondition[][] = [
     [{ kind: 'absent', guard: 'bug-absent' }],
     [{ kind: 'less', field: 'version', value: version, guard: 'bug-version' }],
   ];

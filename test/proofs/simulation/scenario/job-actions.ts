@@ -1,7 +1,7 @@
 import { assertNever } from '../../../../lib/core/assert-never.ts';
 import type { JobId } from '../../../../lib/core/ids.ts';
 import { commitWithRetry } from '../../../../lib/core/ports/commit.ts';
-import type { Write } from '../../../../lib/core/ports/store.ts';
+import type { StoreWrite } from '../../../../lib/core/ports/store.ts';
 import { addDuration } from '../../../../lib/core/time.ts';
 import { hours, type Job, minutes } from '../../../../lib/index.ts';
 import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
@@ -110,7 +110,7 @@ async function deleteIfExpired(local: SimulatedEnvironment, id: JobId): Promise<
   // Until then, its line or its consumers still need it.
   if (job.dueKey !== undefined && !job.dueKey.startsWith('clean#')) return;
   if (addDuration(job.changedAt, hours(24)) > clock.now()) return;
-  const deletion: Write = { kind: 'delete', table: 'jobs', key: jobRowKey(id), when: [] };
+  const deletion: StoreWrite = { kind: 'delete', table: 'jobs', key: jobRowKey(id), when: [] };
   await commitWithRetry(backend, [deletion]);
   for await (const key of backend.bucket.list(getIncarnationPrefix(job)))
     await backend.bucket.delete(key);

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Outcome, Preview } from '../../../operations/action.ts';
+import type { ActionOutcome, Preview } from '../../../operations/action.ts';
 import { formatText } from '../../../operations/text.ts';
 import { ErrorBanner } from '../components/banner.tsx';
 import { Dialog } from '../components/dialog.tsx';
@@ -93,7 +93,7 @@ function isConfirmed(preview: Preview | undefined, typed: string): boolean {
   return preview?.isPossible === true && typed.trim() === (preview.confirmation ?? '');
 }
 
-function useApply(apply: () => Promise<Outcome>) {
+function useApply(apply: () => Promise<ActionOutcome>) {
   const { showDialog } = useOverlays();
   const showOutcome = useShowOutcome();
   const request = useRequest<void>();

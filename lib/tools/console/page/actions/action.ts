@@ -1,5 +1,5 @@
 import { parseForeignJson } from '../../../../core/values/json.ts';
-import type { Outcome, Preview } from '../../../operations/action.ts';
+import type { ActionOutcome, Preview } from '../../../operations/action.ts';
 
 /** A change that the user can ask for, with the state that the page showed when they clicked. */
 export interface Action {
@@ -10,7 +10,7 @@ export interface Action {
   readonly takesReason?: boolean;
   /** Changes nothing. Like `apply`, it throws if a value is wrong. */
   preview(values: Values): Promise<Preview>;
-  apply(values: Values, reason: string | undefined): Promise<Outcome>;
+  apply(values: Values, reason: string | undefined): Promise<ActionOutcome>;
 }
 
 export type Field = { readonly name: string; readonly label: string; readonly initial: string } & (

@@ -1,4 +1,4 @@
-import type { Outcome } from '../../../operations/action.ts';
+import type { ActionOutcome } from '../../../operations/action.ts';
 import { Sentence } from '../components/sentence.tsx';
 import { useOverlays } from '../shell/overlays.tsx';
 import { useUpdates } from '../updates.ts';
@@ -6,7 +6,7 @@ import { useUpdates } from '../updates.ts';
 const tones = { done: 'green', unchanged: 'amber', stale: 'amber', refused: 'red' } as const;
 
 /** Returns a function that says how an action ended, and reads the page again. */
-export function useShowOutcome(): (outcome: Outcome) => void {
+export function useShowOutcome(): (outcome: ActionOutcome) => void {
   const { showToast } = useOverlays();
   const { refresh } = useUpdates();
   return ({ kind, message }) => {

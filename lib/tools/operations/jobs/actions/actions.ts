@@ -14,7 +14,7 @@ import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
 import { notifyJob } from '../../../../jobs/steps/waits/notifications.ts';
 import { createDraft, submitJob } from '../../../../jobs/submit/submit.ts';
-import type { Outcome } from '../../action.ts';
+import type { ActionOutcome } from '../../action.ts';
 import type { JobChecks, JobSource } from '../../source.ts';
 import {
   describeChange,
@@ -38,7 +38,7 @@ export async function applyJobAction(
 ): Promise<JobOutcome> {
   if (action.kind === 'submit') return submit(source, engine, action);
   const { id } = action.job;
-  let stale: Outcome | undefined;
+  let stale: ActionOutcome | undefined;
   const check: JobCheck = (job) => {
     stale = describeStale(action.job, job);
     if (stale) throw fatal('job-changed', `job ${id} has changed`);
@@ -66,7 +66,7 @@ async function change(
   source: JobSource,
   { engine, check }: { readonly engine: Engine; readonly check: JobCheck },
   action: Exclude<JobAction, { kind: 'submit' }>,
-): Promise<Outcome> {
+): Promise<ActionOutcome> {
   const { id } = action.job;
   switch (action.kind) {
     case 'retry':
@@ -99,7 +99,7 @@ async function correct(
   source: JobSource,
   { engine, check }: { readonly engine: Engine; readonly check: JobCheck },
   action: ActionOf<'retry' | 'cancel'>,
-): Promise<Outcome> {
+): Promise<ActionOutcome> {
   const { backend } = source;
   const job = await readJobOrThrow(backend.store, action.job.id);
   check(job);
@@ -111,7 +111,10 @@ export const hasNewInput = (action: JobAction): boolean =>
   action.kind === 'retry' && action.input !== undefined;
 
 /** Refuses an action if the job no longer has the generation and the status that the operator saw. */
-export function describeStale(seen: JobReference, job: JobRow | undefined): Outcome | undefined {
+export function describeStale(
+  seen: JobReference,
+  job: JobRow | undefined,
+): ActionOutcome | undefined {
   if (job === undefined || !('status' in seen)) return undefined;
   const { generation, status } = job;
   if (seen.generation === generation && seen.status === status) return undefined;

@@ -8,7 +8,7 @@ import { createEngine } from '../../../../jobs/engine/create-engine.ts';
 import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
 import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
 import { listAwaitedChildren } from '../../../../jobs/row/records.ts';
-import { formatCommand, type Outcome } from '../../action.ts';
+import { type ActionOutcome, formatCommand } from '../../action.ts';
 import { formatCount, formatError, formatNumber, pickVerb } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
 import { code, joinSentences, say, type Text } from '../../text.ts';
@@ -191,7 +191,7 @@ export async function applyBulkAction(
   async function applyInOrder(sequence: readonly JobRow[]): Promise<void> {
     for (const [i, job] of sequence.entries()) {
       const outcome = await applyJobAction(source, { kind, job, reason }, engine).catch(
-        (error): Outcome => ({ kind: 'refused', message: say`${formatError(error)}` }),
+        (error): ActionOutcome => ({ kind: 'refused', message: say`${formatError(error)}` }),
       );
       if (outcome.kind === 'done') done += 1;
       onProgress?.(done);

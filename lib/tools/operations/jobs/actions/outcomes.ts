@@ -3,13 +3,13 @@
 import type { ChangeResult } from '../../../../jobs/client/operator-actions.ts';
 import type { NotifyResult } from '../../../../jobs/definition/steps-api.ts';
 import { canRunAgain, type JobRow } from '../../../../jobs/row/job-row.ts';
-import type { Outcome } from '../../action.ts';
+import type { ActionOutcome } from '../../action.ts';
 import type { JobSource } from '../../source.ts';
 import { say } from '../../text.ts';
 import { describeState } from '../state.ts';
 import { canSkip } from './skip-wait.ts';
 
-const createOutcome = (kind: Outcome['kind'], message: string): Outcome => ({
+const createOutcome = (kind: ActionOutcome['kind'], message: string): ActionOutcome => ({
   kind,
   message: [message],
 });
@@ -20,7 +20,7 @@ const missing = createOutcome(
 );
 
 /** @param existing - the job that had the key already */
-export function describeSubmission(existing: JobRow | undefined): Outcome {
+export function describeSubmission(existing: JobRow | undefined): ActionOutcome {
   return existing === undefined
     ? createOutcome('done', 'The job is submitted.')
     : createOutcome(
@@ -29,12 +29,15 @@ export function describeSubmission(existing: JobRow | undefined): Outcome {
       );
 }
 
-export function describeChange(action: 'retry' | 'cancel', { kind, job }: ChangeResult): Outcome {
+export function describeChange(
+  action: 'retry' | 'cancel',
+  { kind, job }: ChangeResult,
+): ActionOutcome {
   if (job === undefined) return missing;
   return action === 'retry' ? describeRetry(kind, job) : describeCancel(kind, job);
 }
 
-function describeRetry(kind: ChangeResult['kind'], job: JobRow): Outcome {
+function describeRetry(kind: ChangeResult['kind'], job: JobRow): ActionOutcome {
   const { status } = job;
   if (kind === 'changed') return createOutcome('done', 'The job runs again.');
   if (kind === 'woken') return createOutcome('done', 'The job no longer waits for its time.');
@@ -54,7 +57,7 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): Outcome {
   return createOutcome('unchanged', status === 'running' ? running : 'The job is already queued.');
 }
 
-function describeCancel(kind: ChangeResult['kind'], { status }: JobRow): Outcome {
+function describeCancel(kind: ChangeResult['kind'], { status }: JobRow): ActionOutcome {
   const force = 'Only a cancel by force stops the job without its worker.';
   if (kind === 'requested') return createOutcome('done', `Its worker is asked to stop. ${force}`);
   if (kind === 'finished') return createOutcome('refused', 'The job has already finished.');
@@ -68,7 +71,7 @@ function describeCancel(kind: ChangeResult['kind'], { status }: JobRow): Outcome
   return createOutcome('done', 'The job is cancelled.');
 }
 
-export function describeNotification(kind: NotifyResult['kind']): Outcome {
+export function describeNotification(kind: NotifyResult['kind']): ActionOutcome {
   return {
     accepted: createOutcome('done', 'The job has the notification.'),
     duplicate: createOutcome(
@@ -80,7 +83,7 @@ export function describeNotification(kind: NotifyResult['kind']): Outcome {
   }[kind];
 }
 
-export function describeSkip({ kind }: JobSource, job: JobRow | undefined): Outcome {
+export function describeSkip({ kind }: JobSource, job: JobRow | undefined): ActionOutcome {
   if (kind === 'deployment')
     return createOutcome('refused', 'A wait can be skipped only in "lanekeeper dev".');
   if (job === undefined) return missing;

@@ -5,7 +5,7 @@ import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
 import { createJobId, type JobRow } from '../../../../jobs/row/job-row.ts';
 import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';
 import { requireSameJob } from '../../../../jobs/submit/same-job.ts';
-import { formatCommand, type Outcome, type Preview } from '../../action.ts';
+import { type ActionOutcome, formatCommand, type Preview } from '../../action.ts';
 import { formatKey } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
 import { say, type Text } from '../../text.ts';
@@ -35,11 +35,11 @@ import type { ActionOf, JobAction } from './requests.ts';
 export interface JobPreview extends Preview {
   readonly id: JobId;
   /** How the action would end. */
-  readonly would: Outcome['kind'];
+  readonly would: ActionOutcome['kind'];
 }
 
 interface Forecast {
-  readonly outcome: Outcome;
+  readonly outcome: ActionOutcome;
   /** They apply only if the outcome is `done`. */
   readonly effects: readonly Text[];
 }

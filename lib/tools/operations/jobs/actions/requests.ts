@@ -2,7 +2,7 @@
 
 import type { JobId } from '../../../../core/ids.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
-import type { Outcome, Preview } from '../../action.ts';
+import type { ActionOutcome, Preview } from '../../action.ts';
 import type { Text } from '../../text.ts';
 import type { JobSummary } from '../views.ts';
 import type { JobFilters } from './select.ts';
@@ -48,7 +48,7 @@ export type JobAction =
 
 export type ActionOf<Kind extends JobAction['kind']> = JobAction & { readonly kind: Kind };
 
-export interface JobOutcome extends Outcome {
+export interface JobOutcome extends ActionOutcome {
   readonly id: JobId;
 }
 
@@ -90,7 +90,7 @@ export interface BulkAction {
   readonly reason?: string | undefined;
 }
 
-export interface BulkOutcome extends Outcome {
+export interface BulkOutcome extends ActionOutcome {
   readonly done: number;
   /** The jobs that the action has not changed. */
   readonly left: readonly { readonly job: JobSummary; readonly why: Text }[];
