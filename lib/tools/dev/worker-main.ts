@@ -98,10 +98,11 @@ function answerChecks(checks: ProjectCalls): void {
   process.on('message', async (message: ServerMessage) => {
     if (message.kind !== 'check') return;
     const { id, method, args } = message;
-    const check = checks[method];
-    const answer = await encodeAnswer(
-      () => check && Reflect.apply(check, checks, decode<[]>(args)),
-    );
+    const answer = await encodeAnswer(() => {
+      const check = checks[method];
+      if (check === undefined) throw new TypeError(`this config has no postgres to run ${method}`);
+      return Reflect.apply(check, checks, decode<[]>(args));
+    });
     send({ kind: 'checked', id, answer });
   });
 }
