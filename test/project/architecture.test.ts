@@ -20,6 +20,45 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   'index.ts': ['core', 'batch', 'jobs', 'queues', 'plan/config/config.ts'],
 };
 
+/** The parts of `lib/jobs`. Each may import only those before it, and types are no exception. */
+const jobParts: readonly string[] = [
+  'constants.ts',
+  'row',
+  'fencing.ts',
+  'transitions.ts',
+  'candidates.ts',
+  'job.ts',
+  'tables',
+  'definition',
+  'engine',
+  'lines',
+  'submit',
+  'attempt',
+  'steps',
+  'client',
+  'children',
+  'schedules',
+  'outbox',
+  'handler',
+  'maintenance',
+  'declare-job.ts',
+  'define-job.ts',
+];
+
+/** Each folder of `lib/` and each part of `lib/jobs`, with the paths that it may import besides itself. */
+const lowerPaths: Readonly<Record<string, readonly string[]>> = Object.fromEntries([
+  ...Object.entries(layers)
+    .filter(([name]) => name !== 'jobs')
+    .map(([name, lower]) => [`lib/${name}`, lower.map((each) => `lib/${each}`)]),
+  ...jobParts.map((part, index) => [
+    `lib/jobs/${part}`,
+    [
+      ...(layers['jobs'] ?? []).map((each) => `lib/${each}`),
+      ...jobParts.slice(0, index).map((each) => `lib/jobs/${each}`),
+    ],
+  ]),
+]);
+
 /** The files that folders outside `lib/` may import by path. For everything else they use the package, as users do. */
 const allowedPaths: Readonly<Record<string, readonly string[]>> = {
   functions: [],
@@ -116,10 +155,13 @@ describe('imports', () => {
     ['lib/core/x.ts', "import type { a } from '../jobs/transitions.ts';"],
     ['lib/local/x.ts', "import { a } from '../aws/on-aws.ts';"],
     ['lib/infra/x.ts', "import type { a } from '../tools/cli/main.ts';"],
-    ['lib/jobs/x.ts', "export { a } from '../index.ts';"],
-    ['lib/jobs/x.ts', "type A = import('../queues/inbox.ts').A;"],
+    ['lib/jobs/row/x.ts', "export { a } from '../../index.ts';"],
+    ['lib/jobs/row/x.ts', "type A = import('../../queues/inbox.ts').A;"],
+    ['lib/jobs/attempt/x.ts', "import { a } from '../steps/step-runner.ts';"],
+    ['lib/jobs/candidates.ts', "import type { A } from './attempt/attempt.ts';"],
+    ['lib/jobs/unlisted/x.ts', ''],
     ['bench/x.ts', "import { a } from '../lib/tools/cli/main.ts';"],
-    ['lib/jobs/x.ts', "const a = await import('node:fs');"],
+    ['lib/jobs/row/x.ts', "const a = await import('node:fs');"],
     ['lib/queues/x.ts', "import { a } from '@aws-sdk/client-sqs';"],
     ['lib/local/x.ts', "import { a } from 'ulid-fork';"],
     ['lib/tools/x.ts', "import { a } from '../../test/a.ts';"],
@@ -130,6 +172,18 @@ describe('imports', () => {
     ['unlisted/x.ts', ''],
   ])('are refused in %s: %s', (path, text) => {
     expect(findForbiddenImports(path, text)).toHaveLength(1);
+  });
+
+  it('have the order in lib/jobs that architecture.md shows, and that test/jobs mirrors', () => {
+    const page = readFileSync('docs/contributing/architecture.md', 'utf8');
+    const section = /## The parts of `lib\/jobs`\n[\s\S]*?\n## /.exec(page)?.[0] ?? '';
+    const listed = [...section.matchAll(/^- (.*?):/gm)].flatMap(([, names = '']) =>
+      names.replaceAll('`', '').split(', '),
+    );
+    const testFolders = globSync('*/', { cwd: 'test/jobs' });
+
+    expect(listed).toEqual(jobParts);
+    expect(testFolders.filter((name) => !jobParts.includes(name))).toEqual(['scenarios']);
   });
 
   it('form no circle in lib/infra, not even those of types', () => {
@@ -190,10 +244,7 @@ describe('mutable state at module level', () => {
 });
 
 function findForbiddenImports(path: string, text: string): readonly string[] {
-  const folders = [
-    ...Object.keys(layers).map((name) => `lib/${name}`),
-    ...Object.keys(allowedPaths),
-  ];
+  const folders = [...Object.keys(lowerPaths), ...Object.keys(allowedPaths)];
   const folder = folders.findLast((name) => isInside(path, name));
   if (folder === undefined) return [`${path} is in a folder that this test does not list`];
   return ts
@@ -208,8 +259,7 @@ function findForbiddenImports(path: string, text: string): readonly string[] {
 }
 
 function mayImportFile(folder: string, file: string): boolean {
-  const lower = layers[folder.replace('lib/', '')]?.map((name) => `lib/${name}`);
-  return [folder, ...(allowedPaths[folder] ?? lower ?? [])].some((parent) =>
+  return [folder, ...(allowedPaths[folder] ?? lowerPaths[folder] ?? [])].some((parent) =>
     isInside(file, parent),
   );
 }
