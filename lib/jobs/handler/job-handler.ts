@@ -1,4 +1,5 @@
 import { shortestDelay } from '../../batch/backoff.ts';
+import { checkMargin } from '../../batch/options.ts';
 import { requireDeadLetterTarget, sendToDeadLetterQueue } from '../../batch/retries/dead-letter.ts';
 import { deferredOutcome, handleInfrastructureError } from '../../batch/retries/delays.ts';
 import { Isolation } from '../../batch/retries/isolation.ts';
@@ -21,8 +22,7 @@ import { toFields } from '../../core/values/fields.ts';
 import { emitEnding } from '../attempt/telemetry.ts';
 import { maxCrashes } from '../constants.ts';
 import { describeJobs } from '../definition/deployed-jobs.ts';
-import type { JobDefinition } from '../definition/job-definition.ts';
-import { getDefinition } from '../definition/job-definition.ts';
+import { getDefinition, type JobDefinition } from '../definition/job-definition.ts';
 import { createEngine } from '../engine/create-engine.ts';
 import type { Engine } from '../engine/engine.ts';
 import { buildTransition, extendChange } from '../engine/job-writes.ts';
@@ -61,6 +61,7 @@ import { runJob } from './run-job.ts';
 export function createJobHandler(backend: Backend, jobs: readonly Job[]): SqsHandler {
   const policy = resolveJobHandlerPolicy(jobs, backend);
   requireDeadLetterTarget(policy.backend);
+  checkMargin(policy.backend);
   return createSqsHandler({}, policy.backend, (batch) => createCommandProcessor(policy, batch));
 }
 
