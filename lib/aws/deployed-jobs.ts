@@ -1,7 +1,8 @@
 // `LANEKEEPER_JOBS` has an entry for each deployed job. Its values are strings, so that a large stack can keep the
 // entries in the bucket, as it does with its targets:
 //
-//   {"greet":"defaults","export":"retentionDays=30 schedules=nightly","payout":"limit=bank concurrency=3 intervalMs=100"}
+//   {"greet":"defaults","export":"retentionDays=30 schedules=nightly","payout":"limit=bank concurrency=3
+//   intervalMs=100"}
 
 import { unavailable } from '../core/failures/failure.ts';
 import type { DeployedJob, DeployedJobs } from '../core/ports/backend.ts';

@@ -1,4 +1,5 @@
-// Decides whether a failed AWS request may have taken effect. core/failures/classify-own-error.ts decides what is an outage.
+// Decides whether a failed AWS request may have taken effect. core/failures/classify-own-error.ts decides what is an
+// outage.
 
 import { markAsOwn } from '../core/failures/own-errors.ts';
 import type { Contention } from '../core/ports/store.ts';

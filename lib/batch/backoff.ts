@@ -20,7 +20,10 @@ import { type Message, readReceiveCount } from './sqs-messages.ts';
 export interface Backoff {
   /** Returns the delay of a message that has failed at this receive. */
   readonly '~chooseDelay': (receiveCount: number) => Duration;
-  /** Returns the client that sets the delays. It is part of the setting, so only a handler with a `backoff` bundles the AWS SDK. */
+  /**
+   * Returns the client that sets the delays. It is part of the setting, so only a handler with a `backoff` bundles the
+   * AWS SDK.
+   */
   readonly '~findVisibility': (lambdaContext: Context) => Visibility;
 }
 

@@ -6,14 +6,14 @@
  * 2. We keep the results. The head takes its own, which is then committed or retried as usual.
  * 3. When a follower's turn comes, it takes its result. If it has none, it becomes the head of a new call.
  *
- * | If                                       | Then                                                                      |
- * |------------------------------------------|---------------------------------------------------------------------------|
- * | a message was received before            | it gets a call of its own, and no earlier call goes past it               |
- * | a follower can't be parsed               | the call ends before it                                                   |
- * | a follower is a duplicate or ignored     | the call leaves it out                                                    |
- * | a call for several messages throws       | nobody is blamed. The head and all later messages get a call of their own |
- * | that error has a `retryAfter`            | the head waits that long instead, and its group behind it                 |
- * | a message fails, waits or is given up    | the later results are dropped, because they may build on it               |
+ * | If                                    | Then                                                                   |
+ * |---------------------------------------|------------------------------------------------------------------------|
+ * | a message was received before         | it gets a call of its own, and no earlier call goes past it            |
+ * | a follower can't be parsed            | the call ends before it                                                |
+ * | a follower is a duplicate or ignored  | the call leaves it out                                                 |
+ * | a call for several messages throws    | nobody is blamed, and the head and each later message are called alone |
+ * | that error has a `retryAfter`         | the head waits that long instead, and its group behind it              |
+ * | a message fails, waits or is given up | the later results are dropped, because they may build on it            |
  *
  * On a standard queue, each message is a group by itself. There, one call for the whole batch (shared-call.ts) gives
  * each group its result beforehand. A message that gets none from it calls `handleBatch` alone, as a head.
@@ -139,8 +139,9 @@ class GroupBatch {
   }
 
   /**
-   * Later results may build on this message's result, so they count only if it has taken effect. It hasn't if the commit
-   * found that another worker had processed the message meanwhile. A duplicate that the call left out does no harm.
+   * Later results may build on this message's result, so they count only if it has taken effect. It hasn't if the
+   * commit found that another worker had processed the message meanwhile. A duplicate that the call left out does no
+   * harm.
    */
   endMessage({ record }: Message<string>, outcome: Outcome): void {
     const hadResult = this.results.delete(record);

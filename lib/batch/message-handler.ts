@@ -54,7 +54,8 @@ export function callHandle<Item, Context extends HandlerContext>(
 /**
  * Calls the user's `handleBatch`. A list of results says how far it has come, so that counts after the signal too.
  *
- * A list of nothing but `undefined` says nothing: `Promise.all(messages.map(…))` returns one even if each call was cut short.
+ * A list of nothing but `undefined` says nothing: `Promise.all(messages.map(…))` returns one even if each call was cut
+ * short.
  */
 export function callHandleBatch<Item, Context extends HandlerContext>(
   code: { handleBatch?(items: readonly Item[], context: Context): unknown },

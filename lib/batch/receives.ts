@@ -1,5 +1,6 @@
-// SQS dead-letters a message after `maxReceiveCount` receives, whether it has run or not. A message that polls, or waits
-// behind another, can use them up without ever failing. So the more of its receives it has used, the later it returns.
+// SQS dead-letters a message after `maxReceiveCount` receives, whether it has run or not. A message that polls, or
+// waits behind another, can use them up without ever failing. So the more of its receives it has used, the later it
+// returns.
 
 import type { SQSRecord } from 'aws-lambda';
 import type { WorkerLink } from '../core/invocation/worker-link.ts';
@@ -38,10 +39,12 @@ export function lengthenDelay(
  * Returns the delay of each message that waits behind the head of its group.
  *
  * While they have most of their receives left, they all return after `delay`. Later, each returns some time after the
- * one before it. SQS then delivers them one at a time, so a message doesn't lose a receive whenever an earlier one runs.
+ * one before it. SQS then delivers them one at a time, so a message doesn't lose a receive whenever an earlier one
+ * runs.
  *
- * With a `maxReceiveCount` of 10, the gap before a message is 0 at its first receive, 3 seconds at its second, 70 seconds
- * at its fifth, and half an hour at its ninth. With 1,000, it is 2 seconds at the 100th receive and 70 at the 500th.
+ * With a `maxReceiveCount` of 10, the gap before a message is 0 at its first receive, 3 seconds at its second, 70
+ * seconds at its fifth, and half an hour at its ninth. With 1,000, it is 2 seconds at the 100th receive and 70 at the
+ * 500th.
  */
 export function spaceOutFollowers(
   delay: Duration,
@@ -62,7 +65,10 @@ function measureUsedShare(record: SQSRecord, maxReceiveCount: number): number {
   return receiveCount >= maxReceiveCount - 1 ? 1 : (receiveCount - 1) / (maxReceiveCount - 2);
 }
 
-/** Grows exponentially with the share: 3 seconds at 0, 73 seconds at a half, and the longest invocation, 30 minutes, at 1. */
+/**
+ * Grows exponentially with the share: 3 seconds at 0, 73 seconds at a half, and the longest invocation, 30 minutes,
+ * at 1.
+ */
 function growDelay(share: number): Duration {
   const { followerDelay: shortest, maxFunctionTimeout: longest } = durations;
   return multiply(shortest, (longest / shortest) ** share);

@@ -1,5 +1,5 @@
-// On a standard queue or a stream, `handleBatch` is called once for the whole batch. But run-batch.ts starts each message
-// by itself, and expects an outcome for each. A shared call connects the two:
+// On a standard queue or a stream, `handleBatch` is called once for the whole batch. But run-batch.ts starts each
+// message by itself, and expects an outcome for each. A shared call connects the two:
 // 1. The first message that starts parses all messages, and calls `handleBatch` with them.
 // 2. Messages that start meanwhile wait for that call.
 // 3. Each message takes its own result. One that has none, for example because the call threw, is then run alone.
@@ -56,7 +56,9 @@ export class SharedCall<Raw, Parsed> {
     this.#records = new Set(settings.records);
   }
 
-  /** Starts the call or waits for it. Returns the record's result, or `undefined` if it must run alone. Never throws. */
+  /**
+   * Starts the call or waits for it. Returns the record's result, or `undefined` if it must run alone. Never throws.
+   */
   async join(record: Raw, context: MessageContext): Promise<HandledMessage<Parsed> | undefined> {
     if (!this.#records.has(record)) return undefined;
     this.#call ??= this.#run(context);
@@ -65,8 +67,8 @@ export class SharedCall<Raw, Parsed> {
   }
 
   /**
-   * Whether the record's work is done, or is under way and has not timed out. Such a record must collect its result even
-   * after the deadline, or finished work would be repeated.
+   * Whether the record's work is done, or is under way and has not timed out. Such a record must collect its result
+   * even after the deadline, or finished work would be repeated.
    */
   hasStarted(record: Raw): boolean {
     if (this.#runningIn === undefined) return this.#results.has(record);

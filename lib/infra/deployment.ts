@@ -31,7 +31,10 @@ import { createWorker, type Worker } from './queues/workers.ts';
 import { createJobsTable, createMessagesTable, createResultBucket } from './storage/storage.ts';
 import { provideTable } from './storage/user-tables.ts';
 
-/** The resources of a `Lanekeeper`. It creates those of a plan, and then gives each function its variables and permissions. */
+/**
+ * The resources of a `Lanekeeper`. It creates those of a plan, and then gives each function its variables and
+ * permissions.
+ */
 export class Deployment {
   readonly scope: Construct;
   readonly plan: Plan;
@@ -118,8 +121,8 @@ export class Deployment {
   }
 
   /**
-   * Whether the user has given the grantee and the relay one role. That role may already reach the rows of all jobs, and
-   * narrower statements for each function would only fill up its policies.
+   * Whether the user has given the grantee and the relay one role. That role may already reach the rows of all jobs,
+   * and narrower statements for each function would only fill up its policies.
    */
   #hasRelayRole(grantee: iam.IGrantable): boolean {
     return grantee.grantPrincipal === this.relay?.function.grantPrincipal;

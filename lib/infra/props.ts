@@ -60,7 +60,10 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    * @default true, unless `removalPolicy` is `DESTROY`, because an account often has many temporary stacks
    */
   readonly dashboard?: boolean;
-  /** How the relay reads the stream. docs/reference/limits.md says when to change it. @default one batch of 100 per shard */
+  /**
+   * How the relay reads the stream. docs/reference/limits.md says when to change it.
+   * @default one batch of 100 per shard
+   */
   readonly relay?: RelayProps;
   /**
    * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Set
@@ -143,12 +146,15 @@ export interface FunctionSize {
 /** Existing queues for a handler. The construct checks their settings, but doesn't change them. */
 export interface ExistingQueueProps {
   /**
-   * A queue that only this handler reads. It must be a FIFO queue, unless `fifo` is false. If you import the queues of a
-   * consumer, their policies and their KMS key must let the topic send to them.
+   * A queue that only this handler reads. It must be a FIFO queue, unless `fifo` is false. If you import the queues of
+   * a consumer, their policies and their KMS key must let the topic send to them.
    * @default a new queue
    */
   readonly queue?: sqs.IQueue;
-  /** A queue of the same type for its dead letters. Required if `queue` is imported. @default that of `queue`, or a new one */
+  /**
+   * A queue of the same type for its dead letters. Required if `queue` is imported.
+   * @default that of `queue`, or a new one
+   */
   readonly deadLetterQueue?: sqs.IQueue;
 }
 
@@ -175,7 +181,8 @@ export interface QueueOptions extends ExistingQueueProps {
    */
   readonly margin?: Duration;
   /**
-   * SQS dead-letters a message after this many receives. Neither a job nor a `QueueFunction` with your own `queue` takes it.
+   * SQS dead-letters a message after this many receives. Neither a job nor a `QueueFunction` with your own `queue`
+   * takes it.
    * @default 1,000, since the handler counts failures itself. 10 for a `QueueFunction`
    */
   readonly maxReceiveCount?: number;

@@ -20,8 +20,8 @@ import { LambdaQueue } from './queues/lambda-queue.ts';
 import { resolveFifoHandlerLimits } from './queues/queue-limits.ts';
 
 /**
- * Deploys a `fifoHandler`: its function, a queue with its dead-letter queue unless you pass yours, and the alarms. It reads
- * no config. The queues are FIFO queues unless `fifo` is false.
+ * Deploys a `fifoHandler`: its function, a queue with its dead-letter queue unless you pass yours, and the alarms. It
+ * reads no config. The queues are FIFO queues unless `fifo` is false.
  *
  * The function may read its queue and delay its messages. To let it submit jobs, pass it to `grantSubmit`.
  *

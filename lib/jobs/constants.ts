@@ -7,7 +7,9 @@ export const jobDurations = {
   resweepDelay: days(1),
   /** The shortest interval of an EventBridge rule. The timer and the function for schedules run this often. */
   timerInterval: minutes(1),
-  /** What is due within this time can't be left to the next run: the interval, and 5 seconds in case that run is late. */
+  /**
+   * What is due within this time can't be left to the next run: the interval, and 5 seconds in case that run is late.
+   */
   timerLookAhead: seconds(65),
   timerTimeout: seconds(90),
   /** By then the timer has found the job in the index, so an older wake-up message would only be in the way. */
@@ -22,8 +24,8 @@ export const jobDurations = {
 } as const;
 
 /**
- * A job fails after this many crashes. It counts from zero again after each saved step or wait. Another job in the process
- * may have caused the first crash. On Lambda the job then runs alone, so later ones are its own.
+ * A job fails after this many crashes. It counts from zero again after each saved step or wait. Another job in the
+ * process may have caused the first crash. On Lambda the job then runs alone, so later ones are its own.
  */
 export const maxCrashes = 5;
 
@@ -37,7 +39,10 @@ export const jobSizes = {
   /** All events of one job together. */
   events: 192 * 1024,
   stepValue: 6 * 1024 * 1024,
-  /** All values of steps in a job's row together, since each later write pays for them. A value that doesn't fit goes to S3. */
+  /**
+   * All values of steps in a job's row together, since each later write pays for them. A value that doesn't fit goes to
+   * S3.
+   */
   inlineStepValues: 4 * 1024,
   /** All steps and waits in the row of one job together. */
   steps: 64 * 1024,

@@ -33,8 +33,8 @@ export function declareJob<
 >(
   contract: JobContract<Name, In, Out, Notifications> & {
     /**
-     * The schema of what `run` returns. If it refuses that, the job fails with `output-invalid`. The output is stored as
-     * it was returned, so it has the type of the schema's input: readers get no defaults and no transforms.
+     * The schema of what `run` returns. If it refuses that, the job fails with `output-invalid`. The output is stored
+     * as it was returned, so it has the type of the schema's input: readers get no defaults and no transforms.
      *
      * The outputs and events of finished jobs are never converted either, so a field that you add must stay optional.
      *

@@ -1,7 +1,10 @@
 import type { brand, GroupId, JobId } from '../core/ids.ts';
 import type { FunctionSettings } from '../core/resources/function-settings.ts';
 
-/** The result of {@link defineJob} or {@link declareJob}. It needs no AWS, so workers, callers and consumers can share it. */
+/**
+ * The result of {@link defineJob} or {@link declareJob}. It needs no AWS, so workers, callers and consumers can share
+ * it.
+ */
 export interface Job<
   Name extends string = string,
   In = unknown,

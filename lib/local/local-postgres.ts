@@ -60,8 +60,8 @@ export class LocalPostgres implements DatabaseWatch {
   }
 
   /**
-   * The relay may have found the outbox empty only because the transaction of a send was still open. So a send counts for
-   * two intervals, and one scheduled run comes at least a whole interval after it.
+   * The relay may have found the outbox empty only because the transaction of a send was still open. So a send counts
+   * for two intervals, and one scheduled run comes at least a whole interval after it.
    */
   mayHaveRows(): boolean {
     const isRecent = this.#parts.clock.now() < this.#lastSend + 2 * this.interval;

@@ -72,8 +72,8 @@ function addFaultPoint(job: Job, shared: SharedParts, backend: Backend, gate: Fa
 }
 
 /**
- * Stands in for `LANEKEEPER_FUNCTION` if a test sets `maxReceiveCount`. Otherwise the handler's own default is right, and
- * a container reads the number from its queue.
+ * Stands in for `LANEKEEPER_FUNCTION` if a test sets `maxReceiveCount`. Otherwise the handler's own default is right,
+ * and a container reads the number from its queue.
  */
 function describeLimits(
   { kind, runOn, limits }: WorkerQueue,

@@ -40,7 +40,8 @@ import { VirtualClock } from './time/virtual-clock.ts';
 export interface LocalSettings<Queues extends string, ClockKind> extends Omit<Config, 'wrap'> {
   /**
    * The default export of the config's `wrap` file, to run your middleware and your observer. Import it, and write
-   * `startLocal({ ...config, wrap })`. The file's path alone has no effect, because your test runner must load the file.
+   * `startLocal({ ...config, wrap })`. The file's path alone has no effect, because your test runner must load the
+   * file.
    *
    * @default the handlers run without middleware
    */
@@ -83,8 +84,8 @@ export interface LocalSettings<Queues extends string, ClockKind> extends Omit<Co
    */
   readonly timeout?: Duration;
   /**
-   * How often SQS delivers a message of your `queues` and `handlers` before it moves it to the dead-letter queue, from 1 to 1,000.
-   * Use the number in your queue's redrive policy. @default 1000 for `queues`, and 10 for `handlers`
+   * How often SQS delivers a message of your `queues` and `handlers` before it moves it to the dead-letter queue, from
+   * 1 to 1,000. Use the number in your queue's redrive policy. @default 1000 for `queues`, and 10 for `handlers`
    */
   readonly maxReceiveCount?: number;
   /** Receives each telemetry event immediately. `local.telemetry` records the events either way. @default none */
@@ -157,12 +158,13 @@ type IdleResult =
 /**
  * Starts your jobs, consumers and queue handlers in memory, together with the relay and the other built-in functions.
  *
- * Until you dispose of the environment, your own clients use it too, if they were made with `onAws()`. So a test can call
- * your API as it is.
+ * Until you dispose of the environment, your own clients use it too, if they were made with `onAws()`. So a test can
+ * call your API as it is.
  *
  * With `postgres`, its client must lead to a database for tests, such as PGlite, because the relay empties its outbox.
  *
- * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice`, `schedule-invalid`, `postgres-schema-missing` or `postgres-owned`, and any failure that a handler throws at start
+ * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice`, `schedule-invalid`,
+ * `postgres-schema-missing` or `postgres-owned`, and any failure that a handler throws at start
  * @example
  * await using local = await startLocal({ jobs: [greet] });
  * await local.jobs.submit(greet, { key: 'a', input: { name: 'Ada' } });
@@ -349,7 +351,10 @@ export function readLocalJobs({ store }: LocalParts): readonly JobRow[] {
   return rows.flatMap((row) => parseJobRow(row) ?? []);
 }
 
-/** A job is pending until it has ended, was followed up and, if it may have orphans, was swept once. A wait interrupts that. */
+/**
+ * A job is pending until it has ended, was followed up and, if it may have orphans, was swept once. A wait interrupts
+ * that.
+ */
 function isPending(job: JobRow, now: number): boolean {
   const [partition] = String(job.dueKey).split('#');
   if (partition === 'behind' || partition === 'blocked') return false;

@@ -1,7 +1,10 @@
 import type { Duration } from '../core/time.ts';
 import type { PlannedQueue, Topology } from './topology.ts';
 
-/** The jobs and queues of a project, as plain data. The console and the command line need these names to query the indexes. */
+/**
+ * The jobs and queues of a project, as plain data. The console and the command line need these names to query the
+ * indexes.
+ */
 export interface Catalog {
   readonly jobs: readonly CatalogJob[];
   readonly queues: readonly CatalogQueue[];

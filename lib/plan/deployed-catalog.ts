@@ -14,7 +14,8 @@ import { formatQueueId } from './topology.ts';
 
 /**
  * Builds the catalog of a deployment from its variables. The queues follow from the targets, and the jobs from
- * `LANEKEEPER_CATALOG`. Without that, the other variables still tell the names and limits of jobs, but not their groups.
+ * `LANEKEEPER_CATALOG`. Without that, the other variables still tell the names and limits of jobs, but not their
+ * groups.
  *
  * @throws Failure `setting-malformed`
  */

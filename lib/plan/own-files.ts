@@ -1,7 +1,9 @@
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-/** Returns the absolute path of a module in `lib/`. It ends in `.ts` in this repository, and in `.js` in the package. */
+/**
+ * Returns the absolute path of a module in `lib/`. It ends in `.ts` in this repository, and in `.js` in the package.
+ */
 export function getOwnFile(path: string): string {
   const extension = import.meta.url.slice(-3);
   return fileURLToPath(new URL(`../${path}${extension}`, import.meta.url));

@@ -25,7 +25,9 @@ export interface Block {
   readonly reason: string;
 }
 
-/** Returns the rows that their targets have confirmed, and the blocks for those that failed. The others were not tried. */
+/**
+ * Returns the rows that their targets have confirmed, and the blocks for those that failed. The others were not tried.
+ */
 export async function deliverGroups(
   groups: Iterable<readonly OutboxRow[]>,
   sendRow: SendRow,

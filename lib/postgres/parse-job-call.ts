@@ -1,5 +1,6 @@
-// Any role that may send can call `lanekeeper.send` itself, with any body. So the relay checks each field that it needs,
-// and ignores all others. Otherwise a submission could bring fields of its own into the job's row, such as saved steps.
+// Any role that may send can call `lanekeeper.send` itself, with any body. So the relay checks each field that it
+// needs, and ignores all others. Otherwise a submission could bring fields of its own into the job's row, such as saved
+// steps.
 
 import { fatal } from '../core/failures/failure.ts';
 import { checkKeyText, type GroupId, type JobId } from '../core/ids.ts';

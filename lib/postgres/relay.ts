@@ -29,7 +29,10 @@ import { createRelayWakeUp, postgresRelayLimits } from './waker.ts';
 const timing = {
   /** The time at the end of an invocation in which no send begins. */
   margin: seconds(4),
-  /** How long the relay reads on after a wake-up: the second whose other wake-ups were dropped, and one for skewed clocks. */
+  /**
+   * How long the relay reads on after a wake-up: the second whose other wake-ups were dropped, and one for skewed
+   * clocks.
+   */
   linger: seconds(2),
   pauseWhileLingering: milliseconds(100),
   /** The next wake-ups wait behind this invocation, so it keeps reading until a block ends. */

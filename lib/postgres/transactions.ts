@@ -19,10 +19,11 @@ export class Transactions<Tx> {
   }
 
   /**
-   * Runs a transaction, and wakes the relay if it may have sent something. `work` must pass the user's code to `runCode`.
+   * Runs a transaction, and wakes the relay if it may have sent something. `work` must pass the user's code to
+   * `runCode`.
    *
-   * The code may send in a nested transaction of its ORM, whose `tx` we can't tell from a stranger's. So any send in this
-   * process while the transaction is open counts. A needless wake-up does no harm.
+   * The code may send in a nested transaction of its ORM, whose `tx` we can't tell from a stranger's. So any send in
+   * this process while the transaction is open counts. A needless wake-up does no harm.
    */
   async run<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
     const countBefore = this.#sendCount;
@@ -31,7 +32,9 @@ export class Transactions<Tx> {
     return result;
   }
 
-  /** Waits for the user's code, and for the calls that it has not awaited. Their messages and errors must not get lost. */
+  /**
+   * Waits for the user's code, and for the calls that it has not awaited. Their messages and errors must not get lost.
+   */
   async runCode<T>(tx: Tx, code: () => T | PromiseLike<T>): Promise<T> {
     const requests = new CallTracker();
     this.#open.set(tx, requests);
@@ -58,8 +61,8 @@ export class Transactions<Tx> {
   }
 
   /**
-   * Calls an SQL function once `request` is ready, and after all earlier calls in this transaction. So messages keep the
-   * order of their calls, however long their schemas take.
+   * Calls an SQL function once `request` is ready, and after all earlier calls in this transaction. So messages keep
+   * the order of their calls, however long their schemas take.
    *
    * @param method - the subject of an error's message
    */
@@ -88,8 +91,8 @@ export class Transactions<Tx> {
   }
 
   /**
-   * A connection without `BEGIN` looks like a transaction, but commits each statement by itself. So we ask for the id of
-   * the transaction first. The SQL function returns `null` and does nothing if it runs in another one.
+   * A connection without `BEGIN` looks like a transaction, but commits each statement by itself. So we ask for the id
+   * of the transaction first. The SQL function returns `null` and does nothing if it runs in another one.
    */
   async #callInUsersTransaction<Result>(tx: Tx, method: string, name: string, fields: object) {
     const database = this.#database;

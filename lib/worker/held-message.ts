@@ -59,7 +59,9 @@ export class HeldMessage {
     );
   }
 
-  /** Keeps the message hidden however long it runs. Calls `onLost` if SQS refuses that, or doesn't confirm it in time. */
+  /**
+   * Keeps the message hidden however long it runs. Calls `onLost` if SQS refuses that, or doesn't confirm it in time.
+   */
   start(onLost: () => void): void {
     this.#state = 'running';
     this.#onLost = onLost;

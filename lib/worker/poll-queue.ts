@@ -43,9 +43,9 @@ export async function pollQueue(
 /**
  * Decides how many messages to ask for.
  *
- * Whenever a message of a FIFO queue fails or crashes, those that were received behind it return too, and lose a receive
- * without having run. So a worker takes at most a tenth of `maxReceiveCount` at a time. With a limit of 3, that is one
- * message, and no other ever waits behind it.
+ * Whenever a message of a FIFO queue fails or crashes, those that were received behind it return too, and lose a
+ * receive without having run. So a worker takes at most a tenth of `maxReceiveCount` at a time. With a limit of 3, that
+ * is one message, and no other ever waits behind it.
  */
 function chooseLimit({ passesWholeGroups, receiver }: Poller, freeSlots: number): number {
   // A busy worker has one free slot at a time. If it asked for one message, `handleBatch` would never get more.
@@ -126,7 +126,10 @@ async function receive(
   return [];
 }
 
-/** On a standard queue, all messages at their first receive count as one group, so that `handleBatch` gets them together. */
+/**
+ * On a standard queue, all messages at their first receive count as one group, so that `handleBatch` gets them
+ * together.
+ */
 function splitRecordsByGroup(
   { passesWholeGroups }: Poller,
   messages: readonly HeldMessage[],

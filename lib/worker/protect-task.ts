@@ -66,7 +66,9 @@ async function holdProtection(
   await trySetProtection(ports, task, zero);
 }
 
-/** Work keeps the protection if it has run for a quarter of it. So ECS waits at most four times as long as a job runs. */
+/**
+ * Work keeps the protection if it has run for a quarter of it. So ECS waits at most four times as long as a job runs.
+ */
 function isWorthWaitingFor(task: ProtectedTask, protectedSince: Instant, now: Instant): boolean {
   const start = task.findOldestStart();
   return start !== undefined && elapsed(start, now) >= elapsed(protectedSince, now) / 4;

@@ -21,7 +21,8 @@ interface PendingEntry<Entry> {
 /**
  * Sends an entry at once if no request is under way, and otherwise collects entries for the next one.
  *
- * An entry that failed keeps its place. So an outage doesn't leave a message in its queue after a later one was deleted.
+ * An entry that failed keeps its place. So an outage doesn't leave a message in its queue after a later one was
+ * deleted.
  */
 export class RequestBatcher<Entry> {
   readonly #settings: BatcherSettings<Entry>;

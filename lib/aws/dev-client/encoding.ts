@@ -1,4 +1,5 @@
-// How values travel between the processes of `lanekeeper dev`. The format is private, so both sides need the same version.
+// How values travel between the processes of `lanekeeper dev`. The format is private, so both sides need the same
+// version.
 import { readFileSync } from 'node:fs';
 import { parse, stringify } from 'devalue';
 import { Failure, isFailure, transient } from '../../core/failures/failure.ts';

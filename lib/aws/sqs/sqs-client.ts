@@ -1,5 +1,5 @@
-// A function uses SQS only to send a message or when one fails, so this file must import nothing but types from the SDK.
-// queues.ts has the requests of the command line and the doctor.
+// A function uses SQS only to send a message or when one fails, so this file must import nothing but types from the
+// SDK. queues.ts has the requests of the command line and the doctor.
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
 import type { Visibility, VisibilityChange } from '../../core/ports/visibility.ts';
@@ -82,11 +82,14 @@ export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
 }
 
 /**
- * Builds the entries of `ChangeMessageVisibilityBatch`. On an emulator, all messages of a group get the timeout of the first.
+ * Builds the entries of `ChangeMessageVisibilityBatch`. On an emulator, all messages of a group get the timeout of the
+ * first.
  *
- * We delay the messages behind a failed one a little longer, so that they keep their receives. On LocalStack, that breaks the order:
+ * We delay the messages behind a failed one a little longer, so that they keep their receives. On LocalStack, that
+ * breaks the order:
  * 1. The first message returns alone, and is hidden again while it runs.
- * 2. The second becomes visible. SQS holds it back, because its group has a message in flight, but LocalStack delivers it.
+ * 2. The second becomes visible. SQS holds it back, because its group has a message in flight, but LocalStack delivers
+ *    it.
  */
 export function toVisibilityEntries(queueUrl: string, changes: readonly VisibilityChange[]) {
   const isEmulator =
@@ -100,8 +103,8 @@ export function toVisibilityEntries(queueUrl: string, changes: readonly Visibili
 }
 
 /**
- * Returns the setting that makes a client obey `AWS_ENDPOINT_URL`. Otherwise the SDK sends to the host in the queue's URL.
- * An emulator often puts `localhost` there, which a function in a container can't reach.
+ * Returns the setting that makes a client obey `AWS_ENDPOINT_URL`. Otherwise the SDK sends to the host in the queue's
+ * URL. An emulator often puts `localhost` there, which a function in a container can't reach.
  */
 export function chooseSqsHost(): { readonly useQueueUrlAsEndpoint: boolean } {
   const { AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_SQS } = process.env;

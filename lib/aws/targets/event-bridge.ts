@@ -7,7 +7,8 @@ import { bindToInvocation, type ClientConfig, explainImportError, withPool } fro
 import { missingResult, type Transport } from './transport.ts';
 
 /**
- * Loads the transport to classic EventBridge buses. They **neither order nor deduplicate** events, and have no attributes.
+ * Loads the transport to classic EventBridge buses. They **neither order nor deduplicate** events, and have no
+ * attributes.
  *
  * AWS accepts events for a bus that doesn't exist, and drops them (recorded against AWS on 2024-06-19, in LocalStack's
  * test suite). So sending never reveals a deleted bus. Only `lanekeeper doctor` does.

@@ -27,13 +27,12 @@
  *
  * Three measures find that *our own requests were slow*. Each marks the context's `ownRequests`:
  *
- * | Measure                      | It watches                                       | They were slow if                 |
- * |------------------------------|--------------------------------------------------|-----------------------------------|
- * | `OwnRequests.measure`        | the few around the code, such as claim and inbox | one is under way at the deadline, |
- * |                              |                                                  | or all took 5 s or half the time  |
- * | `AttemptState.watchRead`     | a job's many reads of saved steps and children   | three took a second each          |
- * | `JobCode.waitsForOwnRequest` | saving and loading steps, and starting children  | the job waits only for those at   |
- * |                              |                                                  | the deadline                      |
+ * - `OwnRequests.measure` is for the few requests around the code, such as the claim or the read of the inbox. They
+ *   were slow if one is under way at the deadline, or if together they took 5 seconds or half of the time.
+ * - `AttemptState.watchRead` is for a job's many reads of saved steps and of children. They were slow if three of them
+ *   took a second each.
+ * - `JobCode.waitsForOwnRequest` is for saving and loading steps, and starting children. They were slow if the job is
+ *   waiting for nothing else at the deadline.
  *
  * The last two can't add up time like the first, since a healthy job may need any number of these requests.
  *

@@ -1,6 +1,6 @@
-// A message or job can kill its process: by using up the memory, by an endless loop, or in native code. All work in that
-// process ends with it, so a crash doesn't show who caused it. A job or a message that was in a recorded crash is a
-// *suspect*. A suspect runs alone, so a crash is then its own.
+// A message or job can kill its process: by using up the memory, by an endless loop, or in native code. All work in
+// that process ends with it, so a crash doesn't show who caused it. A job or a message that was in a recorded crash is
+// a *suspect*. A suspect runs alone, so a crash is then its own.
 //
 // This file keeps suspects apart. crashes.ts counts the crashes of messages, and jobs/outbox/crash.ts those of jobs.
 
@@ -34,7 +34,9 @@ export class Isolation {
   #chosen: Message<string> | undefined;
   /** The messages of other groups, which must not run. */
   #others: readonly Message<string>[] = [];
-  /** When each of them returns. They may be suspects too, and would use up their receives if they kept coming together. */
+  /**
+   * When each of them returns. They may be suspects too, and would use up their receives if they kept coming together.
+   */
   #delays: readonly Duration[] = [];
 
   constructor(settings: IsolationSettings) {
@@ -60,7 +62,8 @@ export class Isolation {
   /**
    * Call this before a suspect starts. Returns its outcome if it has to wait for a process of its own.
    *
-   * `startWorker` can't give it a whole process. It runs one suspect at a time, so that two don't keep crashing together.
+   * `startWorker` can't give it a whole process. It runs one suspect at a time, so that two don't keep crashing
+   * together.
    */
   deferUntilAlone(message: Message<string>, { worker }: MessageContext): Outcome | undefined {
     if (this.#chosen?.id !== message.id) return deferredOutcome(shortestDelay);
@@ -71,7 +74,9 @@ export class Isolation {
     );
   }
 
-  /** Returns the other groups to the queue first, so that another crash doesn't hide them for the visibility timeout. */
+  /**
+   * Returns the other groups to the queue first, so that another crash doesn't hide them for the visibility timeout.
+   */
   async #isolateSuspect(maxReceiveCount: number): Promise<void> {
     const { batch, visibility } = this.#settings;
     // A map keeps the last entry of a key, so these are the first messages of the groups.

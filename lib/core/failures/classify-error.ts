@@ -9,8 +9,8 @@ import { isNetworkError, showsOutage } from './outages.ts';
 import { isOwnError } from './own-errors.ts';
 
 /**
- * Classifies an error before lanekeeper does. `'outage'` has the effect of `unavailable(…)`. Return `undefined` to leave
- * the decision to lanekeeper.
+ * Classifies an error before lanekeeper does. `'outage'` has the effect of `unavailable(…)`. Return `undefined` to
+ * leave the decision to lanekeeper.
  */
 export type ClassifyError = (error: unknown) => Failure | 'outage' | undefined;
 

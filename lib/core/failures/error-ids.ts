@@ -2,7 +2,8 @@ import { sha256 } from '../ids.ts';
 import { type Described, nameError } from './error-names.ts';
 
 /**
- * Returns the id by which failures are counted, retried and cancelled together: a name and a hash, as in `TypeError.56f223`.
+ * Returns the id by which failures are counted, retried and cancelled together: a name and a hash, as in
+ * `TypeError.56f223`.
  *
  * The hash keeps apart the outages of two hosts, and expected failures from unexpected ones. For an error without a
  * code, it also covers the message.
@@ -14,7 +15,9 @@ export function identifyError(failure: Described): string {
   return `${name}.${sha256(traits.join(' ')).slice(0, 6)}`;
 }
 
-/** Leaves out the words that have a digit or an `@`. So 300 messages like "order ord_17x has no total" are one error. */
+/**
+ * Leaves out the words that have a digit or an `@`. So 300 messages like "order ord_17x has no total" are one error.
+ */
 function listFixedWords(message: string): readonly string[] {
   const [firstLine = ''] = message.split('\n');
   return firstLine.split(/\s+/).filter((word) => !/[\d@]/.test(word));

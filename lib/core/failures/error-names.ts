@@ -12,7 +12,9 @@ const standInCodes: readonly string[] = [
   'unexpected-error',
 ];
 
-/** Returns the failure's code, such as `iban-closed`, or else the name of its error, such as `TypeError` or `ENOTFOUND`. */
+/**
+ * Returns the failure's code, such as `iban-closed`, or else the name of its error, such as `TypeError` or `ENOTFOUND`.
+ */
 export function nameError({ code, message, facts }: Described): string {
   if (!standInCodes.includes(code)) return code;
   const connectionCode = facts?.['code'];

@@ -1,7 +1,7 @@
 /*
  * An *own* error comes from a request that lanekeeper itself sends to AWS. It can pass through the user's code, as that
- * of `job.writeFile` does, and then looks like an error of the user's SDK client. But only an outage of our requests may
- * delay work without a limit, so we mark their errors.
+ * of `job.writeFile` does, and then looks like an error of the user's SDK client. But only an outage of our requests
+ * may delay work without a limit, so we mark their errors.
  */
 import { toFields } from '../values/fields.ts';
 import { type Failure, type FailureDetails, transient } from './failure.ts';
@@ -17,7 +17,9 @@ export function markAsOwn<Thrown>(error: Thrown): Thrown {
 
 export const isOwnError = (error: object): boolean => mark in error;
 
-/** Creates the error for a request of ours that AWS did not serve or confirm. The work is retried without being counted. */
+/**
+ * Creates the error for a request of ours that AWS did not serve or confirm. The work is retried without being counted.
+ */
 export function ownOutage(code: string, message: string, details?: FailureDetails): Failure {
   return markAsOwn(transient(code, message, details));
 }

@@ -1,6 +1,9 @@
 import { type Call, createCall, type Watched } from './call.ts';
 
-/** The calls of `jobs` and `job.writeFile` in one run of the user's code. A missing `await` loses neither their work nor their errors. */
+/**
+ * The calls of `jobs` and `job.writeFile` in one run of the user's code. A missing `await` loses neither their work nor
+ * their errors.
+ */
 export class CallTracker {
   readonly #running = new Map<Call, Promise<void>>();
   readonly #errors = new Map<Call, unknown>();

@@ -1,4 +1,5 @@
-// A `fifoHandler` or a `streamHandler` has no backend. So `startLocal` and `startWorker` pass their ports in the Lambda context.
+// A `fifoHandler` or a `streamHandler` has no backend. So `startLocal` and `startWorker` pass their ports in the Lambda
+// context.
 
 import type { Context } from 'aws-lambda';
 import type { Backend } from '../ports/backend.ts';

@@ -19,12 +19,13 @@ import { findWorkerLink, type WorkerLink } from './worker-link.ts';
 /** The second argument of your handler. It shows how much time is left for the message. */
 export interface HandlerContext {
   /**
-   * Fires `margin` before Lambda's timeout. For a job, it also fires when the worker finds that the job was taken from it
-   * or cancelled. Its reason is a {@link Failure} with the code `deadline`, `superseded` or `cancelled`. Under
+   * Fires `margin` before Lambda's timeout. For a job, it also fires when the worker finds that the job was taken from
+   * it or cancelled. Its reason is a {@link Failure} with the code `deadline`, `superseded` or `cancelled`. Under
    * `startWorker`, it can also be `shutdown`, `message-lost` or `lease-expired`.
    *
-   * If your code has read the signal and returns after it has fired, its work may be cut short. So that counts as if it had
-   * thrown the reason. Only `retryLater(…)` stays valid, and a list of `handleBatch` that has more than `undefined`.
+   * If your code has read the signal and returns after it has fired, its work may be cut short. So that counts as if it
+   * had thrown the reason. Only `retryLater(…)` stays valid, and a list of `handleBatch` that has more than
+   * `undefined`.
    */
   readonly signal: AbortSignal;
   /** Returns the milliseconds until the deadline fires the signal. */
@@ -186,7 +187,9 @@ interface TimeoutDetails {
   readonly cause?: unknown;
 }
 
-/** Returns a further sentence for the error of a timeout, if the work might have finished in an invocation of its own. */
+/**
+ * Returns a further sentence for the error of a timeout, if the work might have finished in an invocation of its own.
+ */
 export function explainSharedTime(context: MessageContext | undefined): string {
   return context?.sharesInvocation()
     ? ". It shared the invocation's CPU and time with other work. If it needs them for itself, lower the function's batchSize"

@@ -4,7 +4,7 @@ import { elapsed } from '../time.ts';
 
 /**
  * Watches the requests that lanekeeper sends around the user's code, such as the read of the inbox. If DynamoDB is so
- * slow that they use up the code's time, its timeout must not cost an attempt. See the tables in attempt-cost.ts.
+ * slow that they use up the code's time, its timeout must not cost an attempt. See attempt-cost.ts.
  */
 export class OwnRequests {
   readonly #clock: Clock;
@@ -12,7 +12,9 @@ export class OwnRequests {
   #allowance: number;
   #running = 0;
 
-  /** Together they may take 5 seconds, or half of a short timeout. That leaves room for loading the SDK at a cold start. */
+  /**
+   * Together they may take 5 seconds, or half of a short timeout. That leaves room for loading the SDK at a cold start.
+   */
   constructor(clock: Clock, timeLeft: number) {
     this.#clock = clock;
     this.#allowance = Math.min(durations.requestTimeout, timeLeft / 2);

@@ -13,7 +13,8 @@ export interface QueueAdmin {
   /**
    * Receives up to ten messages, in order within each group, or none if no more are visible.
    *
-   * SQS can't show a message without hiding it for {@link inspectionTimeout}, so pass each to `delete` or `makeVisible`.
+   * SQS can't show a message without hiding it for {@link inspectionTimeout}, so pass each to `delete` or
+   * `makeVisible`.
    */
   receive(queue: string): Promise<readonly SQSRecord[]>;
   delete(queue: string, receiptHandle: string): Promise<void>;

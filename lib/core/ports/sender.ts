@@ -18,7 +18,9 @@ export interface Sender {
     messages: readonly OutgoingMessage[],
     scope?: InvocationScope,
   ): Promise<readonly SendResult[]>;
-  /** Returns about how many messages are visible in a queue, or `undefined` if that can't be found out. Never rejects. */
+  /**
+   * Returns about how many messages are visible in a queue, or `undefined` if that can't be found out. Never rejects.
+   */
   countMessages(target: string): Promise<number | undefined>;
 }
 
@@ -90,7 +92,10 @@ export function toTypedAttribute(attribute: string | TypedAttribute): TypedAttri
 /** SQS's limit per message (developer guide, "Message metadata"). */
 export const maxAttributes = 10;
 
-/** A message is `sent` only if its queue or topic confirmed it. A retry may help after `outage`, but not after `refused`. */
+/**
+ * A message is `sent` only if its queue or topic confirmed it. A retry may help after `outage`, but not after
+ * `refused`.
+ */
 export type SendResult =
   | { readonly kind: 'sent' }
   | { readonly kind: 'outage' | 'refused'; readonly reason: string };

@@ -140,7 +140,9 @@ export type CommitResult =
   /** No response arrived, so the writes may or may not have succeeded. */
   | { readonly kind: 'unconfirmed' };
 
-/** Why DynamoDB turned a write away: a transaction held one of its rows, or the table or a key was over its capacity. */
+/**
+ * Why DynamoDB turned a write away: a transaction held one of its rows, or the table or a key was over its capacity.
+ */
 export type Contention = 'conflict' | 'throttled';
 
 /** How often a store sends a commit while it is throttled or in conflict. */
@@ -191,6 +193,9 @@ export interface RowQuery {
   readonly descending?: boolean;
   /** @default all rows */
   readonly limit?: number;
-  /** The most rows that one request reads. The next is sent only if the caller reads on. @default as many as fit in 1 MB */
+  /**
+   * The most rows that one request reads. The next is sent only if the caller reads on.
+   * @default as many as fit in 1 MB
+   */
   readonly pageSize?: number;
 }

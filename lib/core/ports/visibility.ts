@@ -18,6 +18,8 @@ export interface Visibility {
 export interface VisibilityChange {
   readonly receiptHandle: string;
   readonly timeout: Duration;
-  /** The message's group. Pass the changes of a group in one call and in order, because an emulator needs them together. */
+  /**
+   * The message's group. Pass the changes of a group in one call and in order, because an emulator needs them together.
+   */
   readonly groupId?: string;
 }

@@ -14,7 +14,10 @@ export interface FunctionSettings {
   readonly timeout?: Duration;
   /** The memory of the Lambda function in MB, from 128 to 10,240. @default 512 */
   readonly memorySize?: number;
-  /** With `'container'`, there is no Lambda function. Your own process runs the code with `startWorker`. @default 'lambda' */
+  /**
+   * With `'container'`, there is no Lambda function. Your own process runs the code with `startWorker`.
+   * @default 'lambda'
+   */
   readonly runOn?: 'lambda' | 'container';
 }
 

@@ -103,7 +103,10 @@ function checkQueueRetention(
 const findNeededRetention = ({ retention = sqsMaximum.retention }: QueueReader) =>
   retention / 1_000;
 
-/** A function is told the number when it is deployed. A worker reads it from its queue, and takes any that is high enough. */
+/**
+ * A function is told the number when it is deployed. A worker reads it from its queue, and takes any that is high
+ * enough.
+ */
 function checkReceiveCount(
   { maxReceiveCount }: QueueShape,
   { maxReceiveCount: expected }: QueueReader,

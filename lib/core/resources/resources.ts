@@ -5,7 +5,9 @@ import { days, hours, milliseconds, minutes, seconds } from '../time.ts';
 /** The logical names of the tables. A backend maps them to real ones. */
 export const tables = { jobs: 'jobs', messages: 'messages' } as const;
 
-/** A global secondary index of the table `jobs`. It has the keys of the table, its own, and the fields of `projects`. */
+/**
+ * A global secondary index of the table `jobs`. It has the keys of the table, its own, and the fields of `projects`.
+ */
 export interface IndexDefinition {
   readonly index: string;
   readonly key: { readonly pk: string; readonly sk: string };
@@ -52,7 +54,10 @@ export const jobIndexes: readonly IndexDefinition[] = [
   errorsIndex,
 ];
 
-/** Each key of the indexes `due`, `list` and `errors` ends in one of these. Never lower their number, or jobs would be missed. */
+/**
+ * Each key of the indexes `due`, `list` and `errors` ends in one of these. Never lower their number, or jobs would be
+ * missed.
+ */
 export const shards: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 7];
 
 /** Returns the name of the job that has this id. */
@@ -64,7 +69,9 @@ export const schemaVersion = 1;
 /** The built-in consumer that forwards events to EventBridge. */
 export const busConsumerName = 'lanekeeper-bus';
 
-/** The filter of the relay's event source mapping: only writes that have left work for it. The relay checks this again. */
+/**
+ * The filter of the relay's event source mapping: only writes that have left work for it. The relay checks this again.
+ */
 export const relayStreamFilter = {
   eventName: ['INSERT', 'MODIFY'],
   dynamodb: { NewImage: { needsRelay: { BOOL: [true] } } },
@@ -76,7 +83,10 @@ export const targets = {
   events: 'events',
   /** The queue of a job. */
   job: (name: string): string => `job-${name}`,
-  /** The standard queue whose delayed messages make the timer look at one job: its wait is over, or its follow-up is unfinished. */
+  /**
+   * The standard queue whose delayed messages make the timer look at one job: its wait is over, or its follow-up is
+   * unfinished.
+   */
   wakeUps: 'wake-ups',
   /** The queue of a consumer. Only the command line and the doctor use this name. */
   consumer: (name: string): string => `consumer-${name}`,
@@ -112,7 +122,9 @@ export const environmentVariables = {
   logGroups: 'LANEKEEPER_LOG_GROUPS',
   /** JSON that tells the relay, the timer and the sweeper the deployed jobs, with their retentions and limits. */
   jobs: 'LANEKEEPER_JOBS',
-  /** JSON that tells the command line and the console the jobs, with their groups, limits, notifications and schedules. */
+  /**
+   * JSON that tells the command line and the console the jobs, with their groups, limits, notifications and schedules.
+   */
   catalog: 'LANEKEEPER_CATALOG',
   /** The `FunctionLimits` as JSON, with durations in milliseconds. */
   function: 'LANEKEEPER_FUNCTION',
@@ -138,7 +150,8 @@ export const emulatorAccount = '000000000000';
 export const durations = {
   /**
    * How far two clocks may differ. It counts twice: a job's lease includes it for the owner's clock, and whoever
-   * finds the lease expired waits for it again. If clocks differ by more, an attempt may end early, but corrupts nothing.
+   * finds the lease expired waits for it again. If clocks differ by more, an attempt may end early, but corrupts
+   * nothing.
    */
   clockSkew: seconds(2),
   /** How long the user's code may take to stop after its abort signal has fired. */
@@ -158,7 +171,9 @@ export const durations = {
   /** SQS hides a job's command for at most 12 hours. */
   maxAttemptTimeout: hours(11),
 
-  /** How long a worker's lease lasts, and for how long it hides a message. It renews both after a third of this time. */
+  /**
+   * How long a worker's lease lasts, and for how long it hides a message. It renews both after a third of this time.
+   */
   workerLease: minutes(3),
   /** An attempt of 11 hours fits into an invocation in a worker, which ends before SQS's limit of 12 hours. */
   workerInvocation: minutes(11 * 60 + 5),
@@ -178,7 +193,9 @@ export const durations = {
    */
   recordRetention: days(8 + 14 + 14),
 
-  /** The SQS message of a job that can't run yet, for example because another worker owns it, returns within this time. */
+  /**
+   * The SQS message of a job that can't run yet, for example because another worker owns it, returns within this time.
+   */
   longestDeferral: seconds(60),
   /** No request or upload of a job is this late, and the key's next incarnation sorts higher on any clock. */
   minRetention: days(1),

@@ -25,8 +25,8 @@ export interface Correlation {
 }
 
 /**
- * The storage is on `globalThis`, because in a workspace the logger and the handler may import two copies of this library.
- * Invocations share no state through it: each value ends with the work that it was stored for.
+ * The storage is on `globalThis`, because in a workspace the logger and the handler may import two copies of this
+ * library. Invocations share no state through it: each value ends with the work that it was stored for.
  */
 function getWorkStorage(): AsyncLocalStorage<{
   correlation: Correlation;

@@ -21,7 +21,8 @@ export interface LogLine {
 const maxBodyLength = 16_000;
 
 /**
- * Logs every telemetry event with its correlation: routine ones at the level `debug`, and the others as `warn` or `error`.
+ * Logs every telemetry event with its correlation: routine ones at the level `debug`, and the others as `warn` or
+ * `error`.
  *
  * No line contains a message's body or a job's input, unless `bodies` is set: it adds the first 16,000 characters of
  * each message that fails.

@@ -10,7 +10,8 @@ export type TelemetryEvent = {
 }[keyof TelemetryEvents];
 
 /**
- * The fields of each kind of {@link TelemetryEvent}. The table in docs/reference/telemetry.md quotes some of these comments.
+ * The fields of each kind of {@link TelemetryEvent}. The table in docs/reference/telemetry.md quotes some of these
+ * comments.
  *
  * "Look for" marks a recovery: nothing was lost, but the cause is still there.
  */
@@ -19,7 +20,10 @@ export interface TelemetryEvents {
   'message-done': MessageFields & { duration: Duration };
   /** A message that was already processed arrived again, and had no effect. */
   'message-duplicate': MessageFields & { duration: Duration };
-  /** A message failed and will be retried. `attempt` is undefined if the failure isn't counted, as in an outage. `failingFor` is the time since its first failure. */
+  /**
+   * A message failed and will be retried. `attempt` is undefined if the failure isn't counted, as in an outage.
+   * `failingFor` is the time since its first failure.
+   */
   'message-failed': MessageFields & {
     attempt: number | undefined;
     failure: Failure;
@@ -38,10 +42,14 @@ export interface TelemetryEvents {
   'not-found-retried': MessageFields & { attempt: number | undefined; failure: Failure };
   /** A call of `handleBatch` with `size` messages threw, so each of them runs alone. No failure is counted. */
   'batch-split': MessageFields & { size: number; failure: Failure };
-  /** Code ignored its signal and timed out. Its Lambda process ends, so that it can't write during a later invocation. */
+  /**
+   * Code ignored its signal and timed out. Its Lambda process ends, so that it can't write during a later invocation.
+   */
   'process-ended': { failure: Failure };
 
-  /** A request to SQS failed. On Lambda, a message did not get its retry delay. A container usually repeats the request. */
+  /**
+   * A request to SQS failed. On Lambda, a message did not get its retry delay. A container usually repeats the request.
+   */
   'queue-request-failed': {
     queue: string;
     request: 'receive' | 'delete' | 'change-visibility';
@@ -54,17 +62,26 @@ export interface TelemetryEvents {
   'job-message-ignored': MessageFields & { reason: string };
   /** The queue of a job got a message that names no job. It becomes a dead letter. */
   'job-message-invalid': MessageFields;
-  /** A worker postponed a job, because it doesn't know the job, its `codeVersion` or the format of its row or input. Look for an unfinished deployment. */
+  /**
+   * A worker postponed a job, because it doesn't know the job, its `codeVersion` or the format of its row or input.
+   * Look for an unfinished deployment.
+   */
   'job-message-deferred': MessageFields & {
     reason: 'unknown-job' | 'newer-schema' | 'newer-code' | 'input-invalid';
   };
   /** A job was submitted. */
   'job-submitted': JobFields;
-  /** A submitter or worker could not send a job's message or event, and leaves that to the relay for up to a minute. `reason` says why. */
+  /**
+   * A submitter or worker could not send a job's message or event, and leaves that to the relay for up to a minute.
+   * `reason` says why.
+   */
   'early-send-failed': { target: string; reason: string };
   /** A worker took a job, and begins an attempt. */
   'job-claimed': JobFields;
-  /** An attempt threw an error or ran too long, and its job waits for a retry. `failingFor` is the time since its attempts began to fail. */
+  /**
+   * An attempt threw an error or ran too long, and its job waits for a retry. `failingFor` is the time since its
+   * attempts began to fail.
+   */
   'attempt-failed': JobFields & { failure: Failure; failingFor: Duration | undefined };
   /** The value of a step was saved, or its error that the job caught. */
   'step-saved': JobFields & { step: string };
@@ -80,7 +97,10 @@ export interface TelemetryEvents {
   'job-cancelled': JobFields;
   /** A job failed and will not be retried. */
   'job-failed': JobFields & { failure: Failure };
-  /** A worker did not finish its attempt in time, so the job is retried. Look for workers that crash, freeze, time out or lack memory. */
+  /**
+   * A worker did not finish its attempt in time, so the job is retried. Look for workers that crash, freeze, time out
+   * or lack memory.
+   */
   'job-crashed': JobFields & { leaseExpiredFor: Duration; failingFor: Duration | undefined };
   /** A progress note was too large or not JSON, so the job continued without it. Reported once per attempt. */
   'progress-skipped': JobFields & { failure: Failure };
@@ -90,20 +110,32 @@ export interface TelemetryEvents {
   'lease-expired': JobFields;
   /** DynamoDB refused the write of an attempt that no longer owns its job. */
   'write-refused': JobFields & { action: string; currentGeneration: number };
-  /** A request got no response, or its queue or topic was unavailable, and was sent again. Look for timeouts and throttling. */
+  /**
+   * A request got no response, or its queue or topic was unavailable, and was sent again. Look for timeouts and
+   * throttling.
+   */
   'response-lost': { table?: string; target?: string };
   /** A row could not be read and was skipped. `key` is its partition key. Repair or delete it. */
   'row-malformed': { table: string; key: string; reason: string };
 
-  /** A job has changed, but what follows from that has failed, such as starting the next job of its group. The timer tries again. */
+  /**
+   * A job has changed, but what follows from that has failed, such as starting the next job of its group. The timer
+   * tries again.
+   */
   'bookkeeping-failed': { job: JobId; failure: Failure };
   /** The timer has run. `count` is the number of jobs that it looked at. */
   'timer-ran': { count: number };
   /** The function for schedules has run. */
   'schedules-ran': object;
-  /** The timer could not read or handle an index, a group, a limit or a schedule. `subject` names it. The next run tries again. */
+  /**
+   * The timer could not read or handle an index, a group, a limit or a schedule. `subject` names it. The next run tries
+   * again.
+   */
   'timer-failed': { subject: string; failure: Failure };
-  /** A schedule skipped runs, because they were older than its `catchUp`, overlapped its last job, or had an invalid input. */
+  /**
+   * A schedule skipped runs, because they were older than its `catchUp`, overlapped its last job, or had an invalid
+   * input.
+   */
   'scheduled-runs-skipped': {
     schedule: string;
     count: number;
@@ -111,18 +143,34 @@ export interface TelemetryEvents {
     /** How long ago the job was submitted that is still running or waiting. */
     jobAge: Duration | undefined;
   };
-  /** The timer is 5 minutes behind, or the cleanup is a day behind. `oldest` says how far. Look for timeouts and throttling. */
+  /**
+   * The timer is 5 minutes behind, or the cleanup is a day behind. `oldest` says how far. Look for timeouts and
+   * throttling.
+   */
   'engine-late': { oldest: Duration };
-  /** A job should have continued 10 minutes ago but has not, for example because its queue refuses messages. Run `lanekeeper jobs show`. */
+  /**
+   * A job should have continued 10 minutes ago but has not, for example because its queue refuses messages. Run
+   * `lanekeeper jobs show`.
+   */
   'job-overdue': JobFields;
-  /** A group, a limit or a parent waited for a job that was deleted or edited, and now continues. Look for manual edits. */
+  /**
+   * A group, a limit or a parent waited for a job that was deleted or edited, and now continues. Look for manual edits.
+   */
   'wait-repaired': { subject: string; reason: string };
-  /** Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. Reported every minute for each name. */
+  /**
+   * Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. Reported
+   * every minute for each name.
+   */
   'group-blocked': { job: JobId };
-  /** The timer found finished jobs that the relay had not handled. Look for a disabled event source mapping, a new stream or crashes. */
+  /**
+   * The timer found finished jobs that the relay had not handled. Look for a disabled event source mapping, a new
+   * stream or crashes.
+   */
   'relay-missed': { count: number };
 
-  /** The relay handled a batch. `count` is the number of events that it published, and `oldest` the first record's age. */
+  /**
+   * The relay handled a batch. `count` is the number of events that it published, and `oldest` the first record's age.
+   */
   'events-published': { count: number; oldest: Duration };
   /** A queue or topic was unavailable. The timer sends the event again, followed by the job's later events. */
   'publish-delayed': UnpublishedEvent;
@@ -133,11 +181,19 @@ export interface TelemetryEvents {
 
   /** The PostgreSQL relay has run. `oldest` is the age of the outbox's oldest row, or 0. */
   'outbox-measured': { oldest: Duration; blocks: number };
-  /** A row of the PostgreSQL outbox was not sent. Its group waits behind it. If `groupId` is empty, all rows for that queue or topic wait. */
+  /**
+   * A row of the PostgreSQL outbox was not sent. Its group waits behind it. If `groupId` is empty, all rows for that
+   * queue or topic wait.
+   */
   'outbox-blocked': { target: string; groupId: string; row: string; failure: Failure };
-  /** The PostgreSQL relay deleted a submission, notification or cancellation that its job refused. `failure` says why. */
+  /**
+   * The PostgreSQL relay deleted a submission, notification or cancellation that its job refused. `failure` says why.
+   */
   'outbox-dropped': { job: JobId; row: string; failure: Failure };
-  /** A process writes to the PostgreSQL outbox but can't wake the relay, so its rows wait for up to `interval`. Reported once. */
+  /**
+   * A process writes to the PostgreSQL outbox but can't wake the relay, so its rows wait for up to `interval`. Reported
+   * once.
+   */
   'relay-missing': { reason: string };
   /** The PostgreSQL relay could not read or change the outbox, and tries again. */
   'outbox-relay-failed': { failure: Failure };

@@ -1,4 +1,6 @@
-/** The fields of a value of which we know nothing, such as an error or a parsed message. Check each before you use it. */
+/**
+ * The fields of a value of which we know nothing, such as an error or a parsed message. Check each before you use it.
+ */
 export type Fields = Readonly<Record<PropertyKey, unknown>>;
 
 /** Lets you read the fields of any value. `null` and `undefined` have none, and an object is returned as it is. */

@@ -29,12 +29,13 @@ export interface ILanekeeper {
    * function of a job, a queue or a consumer keeps its other tables.
    *
    * @param jobs - the names of the jobs that it may submit, read and change. Without them, all jobs
-   * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if the function already has other values for these variables
+   * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if the function already has other
+   * values for these variables
    */
   grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant;
   /**
-   * Returns the environment variables that `createJobs(onAws())` and `postgres.wake()` read, for a container or an imported function.
-   * Give its role `grantSubmit` or `grantWake` too, before or afterwards.
+   * Returns the environment variables that `createJobs(onAws())` and `postgres.wake()` read, for a container or an
+   * imported function. Give its role `grantSubmit` or `grantWake` too, before or afterwards.
    */
   submitEnvironment(): Record<string, string>;
 }
@@ -117,7 +118,9 @@ function isImportedRole(principal: iam.IPrincipal): principal is iam.IRole {
   return 'roleName' in principal && !iam.Role.isRole(principal);
 }
 
-/** Returns `undefined` if they are too many for a variable. Unlike URLs, ARNs need no further exports between stacks. */
+/**
+ * Returns `undefined` if they are too many for a variable. Unlike URLs, ARNs need no further exports between stacks.
+ */
 export function listEarlyTargets(queues: JobQueues): NameMap | undefined {
   const entries = Object.entries(queues).map(([name, { queueArn }]) => [
     targets.job(name),

@@ -115,7 +115,9 @@ export function acknowledgeWildcard(
   if (Construct.isConstruct(role)) acknowledgeRule(role, `AwsSolutions-IAM5[${wildcard}]`, reason);
 }
 
-/** Waits for validation, because only then is it known how the role's template refers to a resource of another stack. */
+/**
+ * Waits for validation, because only then is it known how the role's template refers to a resource of another stack.
+ */
 export function acknowledgeResource(grantee: iam.IGrantable, arn: string, reason: string): void {
   const role = grantee.grantPrincipal;
   if (!Construct.isConstruct(role)) return;

@@ -82,7 +82,10 @@ export function addRules(scope: Construct, listRules: () => readonly Rule[]): vo
   });
 }
 
-/** CDK takes an imported queue or topic for a standard one if any part of its ARN, such as the account, is known only at deployment. */
+/**
+ * CDK takes an imported queue or topic for a standard one if any part of its ARN, such as the account, is known only at
+ * deployment.
+ */
 export function mayBeFifo(resource: IConstruct & Pick<sns.ITopic, 'fifo'>, name: string): boolean {
   return (
     resource.fifo || (isImported(resource) && (Token.isUnresolved(name) || name.endsWith('.fifo')))
@@ -136,7 +139,9 @@ export function findExistingDeadLetters({
   return deadLetterQueue ?? (queue instanceof sqs.Queue ? queue.deadLetterQueue?.queue : undefined);
 }
 
-/** CDK ignores statements for an imported resource. Those in another stack would make the stacks depend on each other. */
+/**
+ * CDK ignores statements for an imported resource. Those in another stack would make the stacks depend on each other.
+ */
 function listPolicyRules(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): Rule[] {
   const { topic } = props;
   const isInStack = (resource: IConstruct) =>
@@ -180,7 +185,9 @@ function listBucketRules(resource: IConstruct | undefined): Rule[] {
   });
 }
 
-/** A policy resource would replace the whole policy of an imported queue or key, so its owner has to add the statement. */
+/**
+ * A policy resource would replace the whole policy of an imported queue or key, so its owner has to add the statement.
+ */
 function warnOfImportedPolicies(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): void {
   const { encryptionKey } = props;
   const queues = listConsumerQueues(props, plan);

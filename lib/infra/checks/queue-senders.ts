@@ -1,5 +1,5 @@
-// CDK gives no error if an app connects S3, SNS or EventBridge to a queue that the service can't send to. The deployment
-// then fails, or no message arrives.
+// CDK gives no error if an app connects S3, SNS or EventBridge to a queue that the service can't send to. The
+// deployment then fails, or no message arrives.
 
 import { isDeepStrictEqual } from 'node:util';
 import {

@@ -24,7 +24,9 @@ const maxEnvironmentBytes = 4_096;
 /** For all inline policies of a role together ("IAM and AWS STS quotas"). */
 const maxInlinePolicyLength = 10_240;
 
-/** Stands for a name or an address that is known only at deployment. Most are longer, so no function is refused in vain. */
+/**
+ * Stands for a name or an address that is known only at deployment. Most are longer, so no function is refused in vain.
+ */
 const unknownValue = 'x'.repeat(36);
 
 /** Fails the synthesis if AWS would refuse the function's environment, or the template of its stack. */

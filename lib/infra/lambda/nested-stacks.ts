@@ -6,7 +6,9 @@ import { Construct } from 'constructs';
 import { sha256 } from '../../core/ids.ts';
 import type { Plan } from '../../plan/plan.ts';
 
-/** A job, queue or consumer has up to 14 resources, and the rest of a `Lanekeeper` about 60. CloudFormation allows 500. */
+/**
+ * A job, queue or consumer has up to 14 resources, and the rest of a `Lanekeeper` about 60. CloudFormation allows 500.
+ */
 const maxNamesInOneStack = 30;
 
 /** A function needs about 7 of a stack's 200 parameters. Changing this number would move most functions. */

@@ -26,7 +26,8 @@ export function createAlarms(
     const host = nested ?? parent;
     const scope = host.node.tryFindChild('Alarms') ?? new Construct(host, 'Alarms');
     const id = formatAlarmId(planned);
-    // CloudFormation creates an alarm that has moved to another stack before it deletes the old one, so their names must differ.
+    // CloudFormation creates an alarm that has moved to another stack before it deletes the old one, so their names
+    // must differ.
     const alarmName = [construct, ...(nested ? [nested.node.id] : []), id].join('/');
     const alarm = new cloudwatch.Alarm(scope, id, {
       alarmName,

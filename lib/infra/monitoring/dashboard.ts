@@ -62,7 +62,9 @@ function drawQueues({ workers }: Deployment): cloudwatch.IWidget[] {
   ];
 }
 
-/** A reference to an alarm would take one of the 200 outputs of its nested stack, so the widgets get its name instead. */
+/**
+ * A reference to an alarm would take one of the 200 outputs of its nested stack, so the widgets get its name instead.
+ */
 function drawAlarms(parent: Construct, names: readonly string[]): cloudwatch.IWidget[] {
   const scope = new Construct(parent, 'ShownAlarms');
   const all = names.map((name, index) => cloudwatch.Alarm.fromAlarmName(scope, `${index}`, name));

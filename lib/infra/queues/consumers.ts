@@ -11,7 +11,8 @@ export function createFifoTopic(scope: Construct, id: string, props: SharedProps
   return new sns.Topic(scope, id, {
     topicName: `${Names.uniqueResourceName(scope, format)}-${id}`,
     fifo: true,
-    // Lifts the limit of 3,000 messages a second. SNS then deduplicates per group, and an event never changes its group.
+    // Lifts the limit of 3,000 messages a second. SNS then deduplicates per group, and an event never changes its
+    // group.
     fifoThroughputScope: sns.FifoThroughputScope.MESSAGE_GROUP,
     contentBasedDeduplication: false,
     enforceSSL: true,

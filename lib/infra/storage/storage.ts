@@ -101,7 +101,9 @@ function getBucketProps(props: SharedProps): s3.BucketProps {
   };
 }
 
-/** CDK empties a stack's buckets with a function. Without this log group, Lambda creates one that outlives the stack. */
+/**
+ * CDK empties a stack's buckets with a function. Without this log group, Lambda creates one that outlives the stack.
+ */
 function addCleanupLogGroup(stack: Stack): void {
   const provider = stack.node.tryFindChild('Custom::S3AutoDeleteObjectsCustomResourceProvider');
   const handler = provider?.node.tryFindChild('Handler');

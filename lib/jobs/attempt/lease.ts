@@ -23,9 +23,9 @@ import type { AttemptState } from './attempt.ts';
 /**
  * Renews the lease of an attempt under `startWorker`. On Lambda, the claim's lease outlasts the attempt instead.
  *
- * An attempt *holds* its job while its lease is confirmed, or while SQS hides its command, because a FIFO queue delivers
- * no copy of it then. So it survives an outage of either service. If neither is true, for example after a freeze, its
- * requests wait for one last renewal. The conditions of its writes protect the row whatever happens here.
+ * An attempt *holds* its job while its lease is confirmed, or while SQS hides its command, because a FIFO queue
+ * delivers no copy of it then. So it survives an outage of either service. If neither is true, for example after a
+ * freeze, its requests wait for one last renewal. The conditions of its writes protect the row whatever happens here.
  */
 export class Lease {
   /** Resolves a grace period after the job was lost, so that code that ignores its signal can't block the group. */
@@ -61,7 +61,9 @@ export class Lease {
     return this.#expiry;
   }
 
-  /** Resolves once the attempt holds its job or is over. After a freeze, code can get here before overdue alarms fire. */
+  /**
+   * Resolves once the attempt holds its job or is over. After a freeze, code can get here before overdue alarms fire.
+   */
   async waitUntilHeld(): Promise<void> {
     if (this.#state === 'stopped' || this.#isHeld()) return;
     await new Promise<void>((resolve) => {

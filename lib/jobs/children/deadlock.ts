@@ -66,7 +66,9 @@ async function findCircle(
   return circle;
 }
 
-/** Returns the job that has its group's turn, or the first open child of each step. A wait with a time ends by itself. */
+/**
+ * Returns the job that has its group's turn, or the first open child of each step. A wait with a time ends by itself.
+ */
 async function listAwaitedJobs(store: Store, job: JobRow): Promise<readonly (JobId | undefined)[]> {
   if (job.reason === 'group' && job.group !== undefined) {
     const slot = await store.read(tables.jobs, slotKey({ line: job.group, number: 0 }));

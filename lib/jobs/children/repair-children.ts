@@ -16,7 +16,8 @@ import { type JobRow, jobRowKey, type Parent } from '../row/job-row.ts';
 import { buildReport, confirmDeleted } from './follow-up.ts';
 
 /**
- * Counts the deleted children of a step as failed, and reports a parent that can't go on. Follow the parent up afterwards.
+ * Counts the deleted children of a step as failed, and reports a parent that can't go on. Follow the parent up
+ * afterwards.
  *
  * It stops at the first batch with a child that can still report, so a healthy parent costs few reads.
  */

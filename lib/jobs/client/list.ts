@@ -52,7 +52,10 @@ export function checkFilter({ name, groupName }: JobNames, filter: JobFilter): v
     throw settingFailure(`job "${name}" has no group, so it can't be listed by one. Leave it out`);
 }
 
-/** Reads the jobs with one name from an index. An index can be out of date, so each job's row decides whether it matches. */
+/**
+ * Reads the jobs with one name from an index. An index can be out of date, so each job's row decides whether it
+ * matches.
+ */
 export async function* listJobs(
   backend: Pick<Backend, 'store' | 'clock' | 'observe'>,
   names: JobNames,
@@ -112,7 +115,10 @@ function listDuePartitions(name: string, status: JobFilter['status']): readonly 
   return status === 'queued' || status === 'running' ? ['check', `run#${name}`] : [];
 }
 
-/** Merges shards that are each sorted by a time: that of the failure, or the `incarnation`, which begins with that of the submission. */
+/**
+ * Merges shards that are each sorted by a time: that of the failure, or the `incarnation`, which begins with that of
+ * the submission.
+ */
 async function* mergeNewestFirst(
   sources: readonly AsyncIterable<Row>[],
   sortKey: string,

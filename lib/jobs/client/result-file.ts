@@ -4,7 +4,9 @@ import { checkRequestFields } from '../../core/setting-names.ts';
 import { type Duration, minutes } from '../../core/time.ts';
 import type { ResultFile } from '../definition/job-view.ts';
 
-/** This is a class so that log lines and comparisons in tests show only its data, and not its methods or the backend. */
+/**
+ * This is a class so that log lines and comparisons in tests show only its data, and not its methods or the backend.
+ */
 export class StoredFile implements ResultFile {
   readonly key: string;
   readonly size: number;

@@ -52,7 +52,10 @@ type ChildOutput<J> = J extends Job<string, unknown, infer Output> ? Output : ne
 
 /** A job that another job starts. */
 export interface ChildRequest<In> extends Omit<JobRequest<In>, 'key'> {
-  /** A child that is waited for needs a key that no other job has. @default made of the parent, the step and the index */
+  /**
+   * A child that is waited for needs a key that no other job has.
+   * @default made of the parent, the step and the index
+   */
   readonly key?: string;
 }
 
@@ -61,6 +64,9 @@ export interface Children<Data> {
   readonly succeeded: number;
   /** Includes the children that were cancelled. */
   readonly failed: number;
-  /** Reads the children as they are now, in the order of the requests. Call it inside a step if later steps depend on it. */
+  /**
+   * Reads the children as they are now, in the order of the requests. Call it inside a step if later steps depend on
+   * it.
+   */
   results(): Cursor<JobView<Data>>;
 }

@@ -60,9 +60,9 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
    */
   readonly retention?: Duration;
   /**
-   * How often `run` may throw an error or run too long, and the delays between attempts. The count starts from zero again
-   * after each saved step or wait. `job.retryLater(…)` doesn't count, nor does running out of time after a late start,
-   * while a step is being saved or loaded, or in an attempt that has saved a step, started children or slept.
+   * How often `run` may throw an error or run too long, and the delays between attempts. The count starts from zero
+   * again after each saved step or wait. `job.retryLater(…)` doesn't count, nor does running out of time after a late
+   * start, while a step is being saved or loaded, or in an attempt that has saved a step, started children or slept.
    *
    * Crashes are counted separately. The job also fails after 5 of them, which span more than an hour.
    *
@@ -82,7 +82,9 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
   >;
 }
 
-/** The code of a job. The compiler refuses it if its output doesn't survive JSON, or is a file that it doesn't promote. */
+/**
+ * The code of a job. The compiler refuses it if its output doesn't survive JSON, or is a file that it doesn't promote.
+ */
 type Run<Argument, Returned> = ((job: Argument) => Promise<Returned>) &
   (
     | ([OutputOf<Returned>] extends [Jsonable<OutputOf<Returned>>]

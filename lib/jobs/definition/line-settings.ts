@@ -14,7 +14,10 @@ import type { JobState } from '../row/job-row.ts';
 export interface GroupSettings<In> {
   /** Returns the key for an input as `run` gets it, such as a customer's id: any text of up to 1,024 bytes. */
   readonly key: (input: In) => string;
-  /** Jobs that give the same name here share their groups. 1 to 64 letters, digits and dashes. @default the job's name */
+  /**
+   * Jobs that give the same name here share their groups. 1 to 64 letters, digits and dashes.
+   * @default the job's name
+   */
   readonly name?: string;
   /**
    * What happens when a job fails. With `continue`, the next job starts, and a retry of the failed one goes to the back
@@ -31,7 +34,10 @@ export interface GroupSettings<In> {
  * A job above a limit is `waiting`, and uses no worker, message or attempt. Changed numbers also apply to such jobs.
  */
 export interface LimitSettings<In> {
-  /** Returns the key for an input, such as a customer's id: any text of up to 1,024 bytes. @default one key for all jobs */
+  /**
+   * Returns the key for an input, such as a customer's id: any text of up to 1,024 bytes.
+   * @default one key for all jobs
+   */
   readonly key?: (input: In) => string;
   /** Jobs that give the same name here share the limit. 1 to 64 letters, digits and dashes. @default the job's name */
   readonly name?: string;
@@ -129,7 +135,8 @@ function invalidSetting(jobName: string, setting: string, rule: string, value: u
 }
 
 /**
- * Returns the fields that name the lines of a new job. The job keeps these lines, although a deployment can add a limit.
+ * Returns the fields that name the lines of a new job. The job keeps these lines, although a deployment can add a
+ * limit.
  *
  * @throws Failure `group-id-invalid` or `limit-key-invalid`
  */

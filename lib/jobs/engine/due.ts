@@ -13,7 +13,8 @@
  * | `clean`          | ended, with something to delete                             | at a sweep or expiry | sweeper  |
  *
  * A job that was retried before its event was accepted stays in `check` until the event is published. A job that
- * waits for a rate can be due before its time. `clean` also has a row for each upload of a large input (stored-input.ts).
+ * waits for a rate can be due before its time. `clean` also has a row for each upload of a large input
+ * (stored-input.ts).
  */
 
 import { durations, shards } from '../../core/resources/resources.ts';
@@ -99,8 +100,8 @@ export function findDueAfterFollowUp(job: JobRow, facts: FollowUpFacts): Changed
     const nextTry = findNextTry(job, facts.now, minutes(5));
     return { ...dueIn(hasEnded(job) ? 'send' : 'check', job, nextTry), ttl: undefined };
   }
-  // The longer a queue is, the longer the timer lets its jobs be overdue (jobs/outbox/due-jobs.ts). But we know that this
-  // command is missing. With the time 0, the job is overdue however long the queue is.
+  // The longer a queue is, the longer the timer lets its jobs be overdue (jobs/outbox/due-jobs.ts). But we know that
+  // this command is missing. With the time 0, the job is overdue however long the queue is.
   if (facts.isQueueDown) return dueIn(`run#${job.name}`, job, 0);
   if (hasEnded(job)) return { ttl: undefined, ...findDueOfEndedJob(job, facts.retention) };
   const firstLook = addDuration(job.changedAt, commandGrace);
@@ -125,7 +126,8 @@ export function findNextTry(job: JobRow, now: Instant, longest: Duration = hours
 function findDueOfOpenJob(job: JobState, nextLook: number, waitingSince: Instant): ChangedFields {
   if (job.status !== 'waiting') return dueIn(`run#${job.name}`, job, nextLook);
   if (job.wakeAt === undefined) return dueIn(`behind#${job.name}`, job, waitingSince);
-  // The next start under a rate may be months ahead. The timer looks earlier, in case a deployment has changed the rate.
+  // The next start under a rate may be months ahead. The timer looks earlier, in case a deployment has changed the
+  // rate.
   const dueAt = job.reason === 'rate' ? Math.min(job.wakeAt, nextLook) : job.wakeAt;
   return dueIn(`wake#${job.name}`, job, dueAt);
 }

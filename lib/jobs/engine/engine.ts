@@ -13,7 +13,10 @@ import { parseJobRowOrThrow, readJobOrThrow } from './malformed-rows.ts';
 import { createCommand, createWakeUp } from './messages.ts';
 import type { Send } from './send-batches.ts';
 
-/** What it takes to move jobs on. Callers and workers get one from early-send.ts, the relay and the timer from prepare-engine.ts. */
+/**
+ * What it takes to move jobs on. Callers and workers get one from early-send.ts, the relay and the timer from
+ * prepare-engine.ts.
+ */
 export interface Engine extends Pick<Backend, 'store' | 'clock' | 'random' | 'observe'> {
   readonly send: Send;
   /** The jobs whose settings this function knows. For any other job, the numbers in its row apply. */
@@ -65,8 +68,8 @@ export interface Decision<Result> {
 }
 
 /**
- * Throws to refuse a change. It gets the row from which the change is decided, and the write requires that row's version.
- * So if the job changes after the check, the write is refused, and the check runs again.
+ * Throws to refuse a change. It gets the row from which the change is decided, and the write requires that row's
+ * version. So if the job changes after the check, the write is refused, and the check runs again.
  */
 export type JobCheck = (job: JobRow | undefined) => void;
 
@@ -74,7 +77,8 @@ export type JobCheck = (job: JobRow | undefined) => void;
 const maxTries = 8;
 
 /**
- * Changes a job from outside: reads its row, decides, and writes if the row is still the same. Otherwise it decides again.
+ * Changes a job from outside: reads its row, decides, and writes if the row is still the same. Otherwise it decides
+ * again.
  *
  * @throws Failure `change-unconfirmed`, `newer-schema` or `row-malformed`
  */

@@ -18,7 +18,10 @@ const maxAttempts = 10;
 /** A step's name may have 1 KB, and ten of those would make each write to the job dearer. */
 const maxStepNameLength = 100;
 
-/** Returns the partition key of a job's rows in the table `messages`. Their sort keys begin with `failure#` or `refused#`. */
+/**
+ * Returns the partition key of a job's rows in the table `messages`. Their sort keys begin with `failure#` or
+ * `refused#`.
+ */
 export const historyKey = (id: JobId): string => `history#${id}`;
 
 /** Returns the job's `attempts` with the one that ends now. */

@@ -145,7 +145,9 @@ export function fitsInEvent(data: Json | undefined): boolean {
   return countJsonBytes(data) <= jobSizes.event;
 }
 
-/** Whether a job's row has space for the event that would end it once more. A failure and its cancel together need less. */
+/**
+ * Whether a job's row has space for the event that would end it once more. A failure and its cancel together need less.
+ */
 export function hasSpaceForEvent({ events }: JobRow): boolean {
   return countJsonBytes(events as unknown as Json) + jobSizes.event <= jobSizes.events;
 }

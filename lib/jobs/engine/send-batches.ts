@@ -24,7 +24,9 @@ interface Batch {
 /** The limits of one request to SNS. SQS allows as many messages, and more bytes. */
 const batchLimits = { messages: 10, bytes: sizeLimits.snsMessage } as const;
 
-/** Lets the messages that are sent at the same moment share requests, because AWS bills by request. None waits for more. */
+/**
+ * Lets the messages that are sent at the same moment share requests, because AWS bills by request. None waits for more.
+ */
 export function batchSends(sendRequest: SendRequest): Send {
   const openBatches = new Set<Batch>();
 

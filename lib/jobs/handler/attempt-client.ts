@@ -8,7 +8,9 @@ import { getPermissions } from '../definition/job-definition.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 
-/** Creates `job.jobs`. It changes nothing once the attempt is over, and a missing `await` loses no change and no error. */
+/**
+ * Creates `job.jobs`. It changes nothing once the attempt is over, and a missing `await` loses no change and no error.
+ */
 export function createAttemptClient(
   attempt: AttemptState,
   steps: StepRunner,

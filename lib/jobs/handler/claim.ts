@@ -94,7 +94,8 @@ export function buildClaimWrite(request: ClaimRequest): StoreWrite {
   const { set, add } = claim({ attemptId, leaseUntil, renewsLease, worker, startedAt: now });
   // A job keeps the `codeVersion` of its first attempt.
   const firstVersion = generation === 0 && codeVersion > 1 && { codeVersion };
-  // A deployment may have changed `onFailure`. It goes into the row, because the timer may have to fail the job after a crash.
+  // A deployment may have changed `onFailure`. It goes into the row, because the timer may have to fail the job after a
+  // crash.
   const group = onFailure && { onFailure: onFailure === 'block' ? onFailure : undefined };
   const update = buildUpdate(request, { ...set, ...firstVersion, ...group, changedAt: now }, [
     incarnationIs(incarnation),

@@ -19,7 +19,10 @@ type EndResult =
   /** The ending is saved. After a cancel request or a notification it may differ from the one that was decided. */
   | { readonly kind: 'ended'; readonly job: JobRow; readonly ending: Ending }
   | Superseded
-  /** DynamoDB did not respond, or refused every try. If the job is still running when its lease ends, that counts as a crash. */
+  /**
+   * DynamoDB did not respond, or refused every try. If the job is still running when its lease ends, that counts as a
+   * crash.
+   */
   | { readonly kind: 'unconfirmed' };
 
 /** How often an ending is tried, because a cancel request or a notification can change the row before each try. */
@@ -64,7 +67,10 @@ export async function endAttempt(
   }
 }
 
-/** Saves the ending, and tries again with the new version of the row if a cancel request or a notification has changed it. */
+/**
+ * Saves the ending, and tries again with the new version of the row if a cancel request or a notification has changed
+ * it.
+ */
 async function commitEnding(
   attempt: AttemptState,
   intended: Ending,
@@ -87,13 +93,14 @@ async function commitEnding(
       });
     let job: JobRow = attempt.job;
     const commit = await attempt.saveWork(() => {
-      // During an outage, `saveWork` calls this again and again. The write gets the current time in each call, or its event
-      // would be overdue as soon as it is saved.
+      // During an outage, `saveWork` calls this again and again. The write gets the current time in each call, or its
+      // event would be overdue as soon as it is saved.
       const transition = build();
       job = transition.job;
       return commitWithSubmissions([...transition.writes, ...userWrites], send);
     });
-    // A single write returns the new row, but a transaction doesn't. We then take the row that `buildEnding` has computed.
+    // A single write returns the new row, but a transaction doesn't. We then take the row that `buildEnding` has
+    // computed.
     if (commit.kind === 'committed' && commit.row === undefined)
       return { ending, result: { kind: 'committed', job } };
     const result = interpretCommit(attempt.job, job.status, commit);
@@ -108,7 +115,10 @@ interface EndingCommit {
   readonly result: WriteResult;
 }
 
-/** A job must not wait for a notification that has already arrived, so it runs again if there is one that `run` hasn't seen. */
+/**
+ * A job must not wait for a notification that has already arrived, so it runs again if there is one that `run` hasn't
+ * seen.
+ */
 export function applyNewNotification(job: RunningJob, ending: Ending): Ending {
   if (ending.kind !== 'waiting' || ending.receivedBytes === job.receivedBytes) return ending;
   const failure = transient('notified', 'a notification arrived while the job began to wait');

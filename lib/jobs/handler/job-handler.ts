@@ -49,7 +49,8 @@ import { runJob } from './run-job.ts';
  * To follow a job through the source, read on in this order:
  * 1. `jobs/transitions.ts` lists the states of a job, and what changes them.
  * 2. `jobs/handler/claim.ts` makes this worker the job's owner.
- * 3. `jobs/handler/run-job.ts` runs the job's code, and saves how it ended. That write also adds an event to the job's row.
+ * 3. `jobs/handler/run-job.ts` runs the job's code, and saves how it ended. That write also adds an event to the job's
+ *    row.
  * 4. `jobs/outbox/follow-up.ts` publishes the event, and lets the next job of the group go on.
  *
  * For how a job gets its group's turn, read `jobs/lines/line.ts` and `jobs/lines/advance-line.ts`. For what happens
@@ -224,7 +225,9 @@ async function handleUnclaimedJob(
   }
 }
 
-/** This command is done, since the retry gets a new one. If DynamoDB refuses to record the crash, it is delivered again. */
+/**
+ * This command is done, since the retry gets a new one. If DynamoDB refuses to record the crash, it is delivered again.
+ */
 async function handleCrash(
   engine: Engine,
   job: RunningJob,

@@ -3,7 +3,8 @@ import { fillSlots } from './advance-line.ts';
 import type { Line } from './line.ts';
 
 /**
- * Lets jobs that have joined the same line share a call of {@link fillSlots}. A hundred calls at once would only conflict.
+ * Lets jobs that have joined the same line share a call of {@link fillSlots}. A hundred calls at once would only
+ * conflict.
  *
  * A job never shares a call that is already under way, because that may have read the line before the job joined it.
  */

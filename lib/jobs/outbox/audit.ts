@@ -25,7 +25,10 @@ export function isTimeForAudit(now: Instant): boolean {
   return now % jobDurations.auditInterval < jobDurations.timerInterval;
 }
 
-/** Checks each line in which a job has waited for half an hour, and each such parent. It mends what a manual edit has broken, and ends deadlocks. */
+/**
+ * Checks each line in which a job has waited for half an hour, and each such parent. It mends what a manual edit has
+ * broken, and ends deadlocks.
+ */
 export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
   try {
     const ids = await findLongWaitingJobs(run);

@@ -1,4 +1,5 @@
-// The timer's work of every minute. jobs/engine/due.ts says which jobs are in each partition of the index that it reads.
+// The timer's work of every minute. jobs/engine/due.ts says which jobs are in each partition of the index that it
+// reads.
 
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import type { Sender } from '../../core/ports/sender.ts';
@@ -101,7 +102,10 @@ export async function followUpDueJobs(run: FollowUpRun, sender: Sender): Promise
   return findings.jobs;
 }
 
-/** Sends the wake-ups of a shard. A wait that is already over has lost its wake-up, so the timer then ends it without one. */
+/**
+ * Sends the wake-ups of a shard. A wait that is already over has lost its wake-up, so the timer then ends it without
+ * one.
+ */
 async function endWaits(shard: Shard): Promise<void> {
   try {
     const earliest = await sendWakeUps(shard);
@@ -229,7 +233,10 @@ function askOnce<Answer>(ask: () => Promise<Answer>): () => Promise<Answer> {
   };
 }
 
-/** An outage of DynamoDB fails all shards alike. A line for each would be a hundred errors a minute in a stack of six jobs. */
+/**
+ * An outage of DynamoDB fails all shards alike. A line for each would be a hundred errors a minute in a stack of six
+ * jobs.
+ */
 function reportUnreadShards(run: FollowUpRun, { unread }: Findings): void {
   const [first, ...others] = unread;
   if (first === undefined) return;

@@ -168,7 +168,9 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
   return markIfNeeded(run, job, publication);
 }
 
-/** Returns the change that wakes a job if its wait is over, or if a deployment has changed the rate for which it waits. */
+/**
+ * Returns the change that wakes a job if its wait is over, or if a deployment has changed the rate for which it waits.
+ */
 async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<JobChange | undefined> {
   const hasNewRate = findCurrentLimit(run.deployed, job)?.interval !== job.limit?.interval;
   // A short wait is left alone. During a deployment, a worker with the old rate would send the job back at once.

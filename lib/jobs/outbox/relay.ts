@@ -67,7 +67,9 @@ export function needsRelay({ eventName, dynamodb }: DynamoDBRecord): boolean {
   return eventName !== 'REMOVE' && dynamodb?.NewImage?.['needsRelay']?.BOOL === true;
 }
 
-/** @throws Failure `event-invalid` for a batch from another source, whose messages a successful response would delete */
+/**
+ * @throws Failure `event-invalid` for a batch from another source, whose messages a successful response would delete
+ */
 function checkSource(batch: DynamoDBStreamEvent): readonly DynamoDBRecord[] {
   if (!Array.isArray(batch?.Records)) throw wrongSourceFailure('an event without records');
   for (const { eventSource = 'aws:dynamodb' } of batch.Records)

@@ -31,7 +31,8 @@ export interface ReplayFilter {
 export interface ReplaySettings {
   /**
    * The names of the consumers that the replay is for. All others skip its events.
-   * @default all consumers. Each processes the events that are not in its inbox, which includes those older than 36 days
+   * @default all consumers. Each processes the events that are not in its inbox, which includes those older than 36
+   * days
    */
   readonly for?: readonly string[] | undefined;
   /**
@@ -91,7 +92,8 @@ interface EventReference {
  * Each event keeps its id and has `replay` set. Events that the relay has not published yet are left to the relay.
  * Without `filter.job` this scans the jobs table. Each event costs one more read.
  *
- * @throws Failure `replay-invalid` for invalid arguments or over a million events, and `job-unknown` if `filter.job` doesn't exist
+ * @throws Failure `replay-invalid` for invalid arguments or over a million events, and `job-unknown` if `filter.job`
+ * doesn't exist
  */
 export async function replayEvents(
   backend: Backend,
@@ -223,7 +225,9 @@ function listEvents({ id: jobId, groupId, events, published }: JobRow): readonly
     .map(({ id, time }) => ({ eventId: id, jobId, groupId, time }));
 }
 
-/** The clocks of workers differ. So an event that seems older than the one before it in its job gets that one's time. */
+/**
+ * The clocks of workers differ. So an event that seems older than the one before it in its job gets that one's time.
+ */
 function keepJobOrder(events: readonly EventReference[]): readonly EventReference[] {
   let latest = 0 as Instant;
   return events.map((event) => {
@@ -254,7 +258,10 @@ async function sendEvents(replay: Replay, events: readonly EventReference[]): Pr
   }
 }
 
-/** Reads an event just before it sends it, so that an erased one stays unsent. Returns false if the target didn't accept it. */
+/**
+ * Reads an event just before it sends it, so that an erased one stays unsent. Returns false if the target didn't accept
+ * it.
+ */
 async function sendEvent(
   { store, random, send, settings, counts }: Replay,
   { jobId, eventId }: EventReference,

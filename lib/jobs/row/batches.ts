@@ -60,7 +60,9 @@ export function parseBatch(row: Row): Batch {
 export const isComplete = ({ children }: Batch): boolean =>
   children.every(({ hasSucceeded }) => hasSucceeded !== undefined);
 
-/** Reads the batches of a step in order. The first page is small, because most readers stop at the first batch or two. */
+/**
+ * Reads the batches of a step in order. The first page is small, because most readers stop at the first batch or two.
+ */
 export async function* readBatches(
   store: Store,
   parent: JobRow,
@@ -77,7 +79,8 @@ export async function* readBatches(
 }
 
 /**
- * Whether all children of a step have ended. A batch may not be visible yet, so the parent's count says how many to expect.
+ * Whether all children of a step have ended. A batch may not be visible yet, so the parent's count says how many to
+ * expect.
  *
  * @param first - the batch to begin with. The earlier ones are read last. Children end roughly in order, so a caller
  * that has just completed a batch passes the next one. That is probably incomplete, which ends the search at once.

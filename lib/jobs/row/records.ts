@@ -1,6 +1,6 @@
 /*
- * A job's row has one top-level field, a *record*, for each step, wait, notification and set of children. So a write touches only its
- * own, and a condition can name it.
+ * A job's row has one top-level field, a *record*, for each step, wait, notification and set of children. So a write
+ * touches only its own, and a condition can name it.
  */
 import type { FailureText } from '../../core/failures/failure-text.ts';
 import type { ObjectInfo } from '../../core/ports/bucket.ts';

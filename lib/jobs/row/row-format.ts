@@ -1,6 +1,6 @@
 /*
- * DynamoDB charges each write by the whole row's size with field names, rounded up to a KB. So a job's events and its result
- * are stored *packed*: without the parts that follow from its id, name and incarnation, which never change.
+ * DynamoDB charges each write by the whole row's size with field names, rounded up to a KB. So a job's events and its
+ * result are stored *packed*: without the parts that follow from its id, name and incarnation, which never change.
  *
  * An event's data and a progress note are stored as JSON text. DynamoDB's own types can't hold all JSON, such as the
  * number 1e-200, an empty key or 40 levels.
@@ -36,7 +36,9 @@ interface PackedFields {
 
 type Identity = Readonly<Record<'id' | 'incarnation', string>>;
 
-/** Restores a row's packed events and result, and leaves out its key. It doesn't check the row: malformed-rows.ts does. */
+/**
+ * Restores a row's packed events and result, and leaves out its key. It doesn't check the row: malformed-rows.ts does.
+ */
 export function unpackJob({ pk: _pk, sk: _sk, ...row }: Row): JobRow {
   const job = row as unknown as JobRow & PackedFields;
   const { events, result, progress }: PackedFields = job;

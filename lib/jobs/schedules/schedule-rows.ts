@@ -35,8 +35,8 @@ export function scheduleRowKey(jobName: string, scheduleName: string): Key {
 export const parseScheduleRow = (row: Row | undefined) => row as ScheduleRow | undefined;
 
 /**
- * Deletes the rows of schedules that are no longer deployed. If such a schedule is added again, it starts from then. With
- * its old row, it would look as if it had missed its ticks.
+ * Deletes the rows of schedules that are no longer deployed. If such a schedule is added again, it starts from then.
+ * With its old row, it would look as if it had missed its ticks.
  *
  * The timer does this, because the function for schedules is removed together with the last schedule.
  */

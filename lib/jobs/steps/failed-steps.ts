@@ -19,7 +19,8 @@ type FailedStep = Call & {
  *   attempt after a crash would run `ship` again, and could ship an order that was refunded.
  * - The code lacks an `await`, and returns without having seen the error. We throw it, or the job would succeed.
  *
- * We can't see a `catch`, but we can see an `await`. Code that has awaited a failed step and goes on has caught its error.
+ * We can't see a `catch`, but we can see an `await`. Code that has awaited a failed step and goes on has caught its
+ * error.
  */
 export class FailedSteps {
   readonly #unsaved: FailedStep[] = [];

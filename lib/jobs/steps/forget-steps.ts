@@ -49,8 +49,8 @@ export const nameStartStep = (name: string): string => `${name} (start)`;
 /**
  * Whether a job that fails outside any step needs a retry from a step.
  *
- * It does after a caught error, because its code may have undone earlier steps. But a wait's timeout is routine, as before a
- * reminder. It counts only if the code has given up on purpose, and not if a bug has failed the job later.
+ * It does after a caught error, because its code may have undone earlier steps. But a wait's timeout is routine, as
+ * before a reminder. It counts only if the code has given up on purpose, and not if a bug has failed the job later.
  */
 export function needsRetryFromStep(job: JobRow, { expected }: FailureText): boolean {
   return listSavedCalls(job).some(
@@ -114,5 +114,8 @@ export function forgetCalls(job: JobRow, calls: readonly SavedCall[], force: boo
 export const hasStartedJobs = (job: JobRow, stepName: string): boolean =>
   findRecord(job, 'children', toStepKey(stepName)) !== undefined;
 
-/** Names the field that gives a step a new idempotency key. It holds the job's generation at the last retry that forgot its success. */
+/**
+ * Names the field that gives a step a new idempotency key. It holds the job's generation at the last retry that forgot
+ * its success.
+ */
 export const keyGenerationField = (stepName: string): string => `redo#${toStepKey(stepName)}`;

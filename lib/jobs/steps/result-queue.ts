@@ -37,7 +37,10 @@ export class ResultQueue {
     return ++this.#lastRank;
   }
 
-  /** Queues a result before it is saved or loaded, so that a large value in S3 isn't overtaken by a small one in the row. */
+  /**
+   * Queues a result before it is saved or loaded, so that a large value in S3 isn't overtaken by a small one in the
+   * row.
+   */
   add(rank: number, prepare: () => Promise<Settle>): void {
     const result: Result = { rank };
     this.#results.splice(this.#results.findLastIndex((other) => other.rank <= rank) + 1, 0, result);

@@ -1,6 +1,6 @@
 /*
- * A *submission* is the part of a transaction that creates one job: a put of the job's row, and a put of its entry if it
- * has to wait in a line. Each is built by itself, so this file makes those of one transaction fit together.
+ * A *submission* is the part of a transaction that creates one job: a put of the job's row, and a put of its entry if
+ * it has to wait in a line. Each is built by itself, so this file makes those of one transaction fit together.
  */
 
 import type { JobId } from '../../core/ids.ts';

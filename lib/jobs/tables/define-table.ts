@@ -58,7 +58,9 @@ export function defineTable<
   return addReadOnly({ ...table, access: 'write' }, readOnly) as Table<Name, Stored, Item, PK, SK>;
 }
 
-/** Options of {@link defineTable}. `Stored` is a row as DynamoDB holds it, and `Item` is what the schema makes of it. */
+/**
+ * Options of {@link defineTable}. `Stored` is a row as DynamoDB holds it, and `Item` is what the schema makes of it.
+ */
 export interface TableSettings<Name, Stored, Item, PK, SK> {
   /**
    * The name by which the `tables` of `Lanekeeper` know it: a letter, and then letters, digits, dashes and underscores.

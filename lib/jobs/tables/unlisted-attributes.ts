@@ -1,7 +1,7 @@
 /*
  * Finds out whether a write erases an attribute that the table's schema doesn't list. A Standard Schema can't name its
- * fields, so we learn them from what it does to the stored row. Say the schema lists `id` and `note`, and renames the old
- * attribute `memo` to `note`:
+ * fields, so we learn them from what it does to the stored row. Say the schema lists `id` and `note`, and renames the
+ * old attribute `memo` to `note`:
  *
  * | The write lacks | The parsed row | With a symbol as its value       | So it is | And the write |
  * |-----------------|----------------|----------------------------------|----------|---------------|
@@ -20,7 +20,10 @@ import { parseItem } from './items.ts';
 /** The names that lead to an attribute, such as `['pages', '0', 'etag']`. */
 type Path = readonly string[];
 
-/** Each probe parses the whole row, which can have thousands of renamed attributes. After this many, the write is allowed. */
+/**
+ * Each probe parses the whole row, which can have thousands of renamed attributes. After this many, the write is
+ * allowed.
+ */
 const maxProbes = 100;
 
 /** Returns an unlisted attribute that `stored` has and `written` lacks, the outermost first. */
@@ -48,7 +51,8 @@ export function listMissing(before: unknown, after: unknown): readonly Path[] {
     const listInside = (kept: unknown) => listMissing(value, kept).map((path) => [name, ...path]);
     if (name in after) return listInside(toFields(after)[name]);
     // Lists are compared by index. If `[a, b]` becomes `[b]`, index 1 is missing, but `b` may still have lost a hidden
-    // attribute. We don't know the new index of `b`, so as a guess we compare the old `b` with the new list's last element.
+    // attribute. We don't know the new index of `b`, so as a guess we compare the old `b` with the new list's last
+    // element.
     return [[name], ...(Array.isArray(after) ? listInside(after.at(-1)) : [])];
   });
 }

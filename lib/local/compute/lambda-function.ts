@@ -21,7 +21,10 @@ export interface LambdaFunctionSettings<Event, Response> {
   readonly createHandler: CreateHandler<Event, Response>;
   readonly workers: number;
   readonly timeout: Duration;
-  /** Such a function runs no code that could be slow, so it doesn't make the time driver wait for a hanging handler again. */
+  /**
+   * Such a function runs no code that could be slow, so it doesn't make the time driver wait for a hanging handler
+   * again.
+   */
   readonly isBuiltIn?: boolean;
   readonly backend: MemoryBackend;
   readonly faults: FaultInjector;

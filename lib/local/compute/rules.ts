@@ -42,7 +42,9 @@ export function startRules(parts: LocalParts, postgres: LocalPostgres | undefine
   return alarms;
 }
 
-/** Checks a rule at the end of each interval in which it may be due. Call the result when its due time may have changed. */
+/**
+ * Checks a rule at the end of each interval in which it may be due. Call the result when its due time may have changed.
+ */
 function startRule(rule: Rule, clock: Clock, alarms: AlarmSet): () => void {
   const start = clock.now();
   let nextCheck = { time: never, cancel() {} };

@@ -21,7 +21,10 @@ import { isBytes, mapValues } from '../../core/values/json.ts';
 
 type FieldValue = Row[string];
 
-/** Evaluates a condition as DynamoDB does: a comparison with a missing field or with another type is false, except for `differs`. */
+/**
+ * Evaluates a condition as DynamoDB does: a comparison with a missing field or with another type is false, except for
+ * `differs`.
+ */
 export function evaluateCondition(condition: StoreCondition, row: Row | undefined): boolean {
   switch (condition.kind) {
     case 'absent':

@@ -18,7 +18,9 @@ export interface Faults {
    * sent the request, which then arrives after the thaw.
    */
   freeze(target: FaultTarget): FrozenWorker;
-  /** Sends SIGTERM to a worker in a container, which hands its work back after 25 seconds. Functions are not affected. */
+  /**
+   * Sends SIGTERM to a worker in a container, which hands its work back after 25 seconds. Functions are not affected.
+   */
   shutdown(target: FaultTarget): void;
   /** Lets a commit, an upload or a publication take effect, but loses its response. */
   loseResponse(point: FaultPoint): void;

@@ -184,7 +184,9 @@ export class MessageGroups {
     return this.#available.length > 0;
   }
 
-  /** A lazy Fisher-Yates shuffle, as SQS guarantees no order between groups. The caller may change the current group. */
+  /**
+   * A lazy Fisher-Yates shuffle, as SQS guarantees no order between groups. The caller may change the current group.
+   */
   *inRandomOrder(random: Random): Generator<MessageGroup> {
     for (let index = this.#available.length - 1; index >= 0; index--) {
       const last = this.#available[index];

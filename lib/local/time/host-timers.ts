@@ -4,8 +4,8 @@ import timers from 'node:timers';
 const { setImmediate, setTimeout } = timers;
 
 /**
- * The real timers, so that a test's fake ones can't block the driver. A test runner may have replaced the globals before
- * this module loads, and some replace those of `node:timers` afterwards.
+ * The real timers, so that a test's fake ones can't block the driver. A test runner may have replaced the globals
+ * before this module loads, and some replace those of `node:timers` afterwards.
  */
 export const hostTimers = {
   now: performance.now.bind(performance) as () => number,

@@ -36,8 +36,8 @@ export const allJobRows: readonly string[] = [...jobRows, ...lineRows, ...batchR
 
 /** Allows reading and writing the matching rows. Only those of lines and batches may also be queried and deleted. */
 export function allowJobRows(rows: readonly string[]): Statement[] {
-  // IAM may check all keys of a transaction together, and one that deletes a row of a line may also update a job. So the
-  // first condition admits all the rows, and the second demands that at least one belongs to a line or a batch.
+  // IAM may check all keys of a transaction together, and one that deletes a row of a line may also update a job. So
+  // the first condition admits all the rows, and the second demands that at least one belongs to a line or a batch.
   const conditions = {
     'ForAllValues:StringLike': { 'dynamodb:LeadingKeys': rows },
     'ForAnyValue:StringLike': { 'dynamodb:LeadingKeys': ['group#*', 'limit#*', 'children#*'] },
@@ -173,7 +173,10 @@ export function listCommandTargets(jobs: Jobs): Targets {
   );
 }
 
-/** The keys must be in one statement. A managed policy holds 6,144 characters (IAM user guide, "IAM and AWS STS quotas"). */
+/**
+ * The keys must be in one statement. A managed policy holds 6,144 characters (IAM user guide, "IAM and AWS STS
+ * quotas").
+ */
 const maxKeysLength = 5_500;
 
 function checkPolicySize(rows: readonly string[], owner: string, jobs: Jobs): void {

@@ -1,8 +1,8 @@
 // IAM statements whose resources have logical names. The constructs and `lanekeeper build` replace these with ARNs.
 
 /**
- * `name` is the logical name of a table or a topic. For a queue or its dead letters, it is the `id` of a planned function.
- * `outside` is a target of `postgres` that the config has no queue for, and `any` is `*`.
+ * `name` is the logical name of a table or a topic. For a queue or its dead letters, it is the `id` of a planned
+ * function. `outside` is a target of `postgres` that the config has no queue for, and `any` is `*`.
  */
 export type Resource =
   | { readonly kind: 'table' | 'stream'; readonly name: string }

@@ -14,8 +14,8 @@ export interface Config {
   /** The result of `createPostgres`. It gets a relay, which empties its outbox. @default none */
   readonly postgres?: PostgresDefinition | undefined;
   /**
-   * A file whose default export replaces `createHandler` for each job, queue and consumer, for example to add middy. The
-   * path is relative to the config. Deployed functions and `lanekeeper dev` load the file. A test imports it, as in
+   * A file whose default export replaces `createHandler` for each job, queue and consumer, for example to add middy.
+   * The path is relative to the config. Deployed functions and `lanekeeper dev` load the file. A test imports it, as in
    * `startLocal({ ...config, wrap })`.
    *
    * @default none

@@ -1,4 +1,5 @@
-// Performs the actions of lib/tools/operations, and prints their outcomes. A dry run prints what the console's dialog would say.
+// Performs the actions of lib/tools/operations, and prints their outcomes. A dry run prints what the console's dialog
+// would say.
 
 import type { ActionOutcome, Preview } from '../operations/action.ts';
 import { applyJobAction } from '../operations/jobs/actions/actions.ts';

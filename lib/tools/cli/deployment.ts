@@ -51,7 +51,9 @@ export interface Deployment extends Shell {
   readonly source: Source;
 }
 
-/** Connects to the resources of `--stack`, or else to those in the variables, or else to this folder's `lanekeeper dev`. */
+/**
+ * Connects to the resources of `--stack`, or else to those in the variables, or else to this folder's `lanekeeper dev`.
+ */
 export async function connect(shell: Shell, options: DeploymentOptions): Promise<Deployment> {
   const devUrl = selectDev(shell, options);
   const source =

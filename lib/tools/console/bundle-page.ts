@@ -10,7 +10,10 @@ interface BundledFile {
 
 const pageFolder = fileURLToPath(new URL('./page/', import.meta.url));
 
-/** Bundles the page with its libraries and its font. This needs the development dependencies, so only the repository can do it. */
+/**
+ * Bundles the page with its libraries and its font. This needs the development dependencies, so only the repository can
+ * do it.
+ */
 export async function bundlePage(): Promise<readonly BundledFile[]> {
   const { outputFiles, metafile } = await build({
     absWorkingDir: pageFolder,

@@ -52,7 +52,9 @@ function describeStoredMessage(message: StoredMessage, now: Instant) {
   return { id, label, isInFlight: receiveCount > 0 && visibleAt > now };
 }
 
-/** Returns the job's key for a job's message or an event. For the user's own message, it returns the `id` in its body. */
+/**
+ * Returns the job's key for a job's message or an event. For the user's own message, it returns the `id` in its body.
+ */
 function findLabel(body: string): string | undefined {
   const { key, id, specversion } = toFields(tryParseJson(body));
   const label = specversion === undefined ? (id ?? key) : key;

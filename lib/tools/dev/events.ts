@@ -1,4 +1,7 @@
-/** `lanekeeper dev` prints these events, as text or as JSON. `name` is that of a job, a queue, a consumer or a built-in function. */
+/**
+ * `lanekeeper dev` prints these events, as text or as JSON. `name` is that of a job, a queue, a consumer or a built-in
+ * function.
+ */
 export type DevEvent =
   | AttemptReport
   | {

@@ -10,7 +10,10 @@ export type Variables = Readonly<Record<string, string>>;
 
 /** The tables, bucket and queues of `lanekeeper dev`: in its own memory, or in an emulator. */
 export interface Services {
-  /** The variables for the process that reads the config. Its code may call `onAws()`, which must not reach the real AWS. */
+  /**
+   * The variables for the process that reads the config. Its code may call `onAws()`, which must not reach the real
+   * AWS.
+   */
   readonly environment: Variables;
   /** Creates the resources that are missing, and keeps the data of all others. */
   deploy(plan: Topology): Promise<Deployment>;

@@ -1,5 +1,5 @@
-// The entry point of the processes that worker-process.ts starts. It loads the project's config. If its input has a task,
-// it then runs the project's handlers.
+// The entry point of the processes that worker-process.ts starts. It loads the project's config. If its input has a
+// task, it then runs the project's handlers.
 
 import * as module from 'node:module';
 import { text } from 'node:stream/consumers';
@@ -43,7 +43,9 @@ if (run) {
   process.send?.('done', () => process.exit());
 }
 
-/** Code that blocks the event loop keeps `disconnect` from firing, so a thread checks that the dev server still exists. */
+/**
+ * Code that blocks the event loop keeps `disconnect` from firing, so a thread checks that the dev server still exists.
+ */
 function exitWithParent(): void {
   const source = `setInterval(() => {
     try { process.kill(${process.ppid}, 0); } catch { process.kill(process.pid, 'SIGKILL'); }

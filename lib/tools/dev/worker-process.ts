@@ -68,7 +68,8 @@ const entryPoint = new URL(`worker-main${extname(import.meta.url)}`, import.meta
 /**
  * Reads the config in a new process, because this one would keep the old code in its module cache.
  *
- * @throws Error if the project's code can't be loaded, or not in time. Failure `postgres-owned` for a deployment's database
+ * @throws Error if the project's code can't be loaded, or not in time. Failure `postgres-owned` for a deployment's
+ * database
  */
 export function readPlan(settings: ProcessSettings): Promise<Topology> {
   const { child, ready } = startProcess(settings);

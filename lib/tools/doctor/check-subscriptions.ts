@@ -5,7 +5,9 @@ import { type DoctorContext, importSns } from './context.ts';
 import { collectFindings, createFinding, type Finding, type Resource } from './finding.ts';
 import { checkSubscribedQueue } from './queue-rules.ts';
 
-/** Checks that the queues of consumers get every event of the topic. An event counts as published once the topic has it. */
+/**
+ * Checks that the queues of consumers get every event of the topic. An event counts as published once the topic has it.
+ */
 export async function checkSubscriptions(
   context: DoctorContext,
   queues: readonly Resource[],

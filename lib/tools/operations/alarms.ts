@@ -28,7 +28,8 @@ export function describeBlindSpot({ kind, readAlarms }: Source): string | undefi
 }
 
 /**
- * Reports each firing alarm that none of the `alerts` explains, so that the overview is never calm while somebody is paged.
+ * Reports each firing alarm that none of the `alerts` explains, so that the overview is never calm while somebody is
+ * paged.
  *
  * @param name - leaves out the alarms of other jobs and queues
  */

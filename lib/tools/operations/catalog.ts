@@ -1,6 +1,8 @@
 import type { Catalog, CatalogLimit } from '../../plan/catalog.ts';
 
-/** Returns the name that a filter asks for, or else all. A job that was removed from the config can still be asked for. */
+/**
+ * Returns the name that a filter asks for, or else all. A job that was removed from the config can still be asked for.
+ */
 export function selectJobNames({ jobs }: Catalog, name?: string): readonly string[] {
   return name === undefined ? jobs.map((job) => job.name) : [name];
 }

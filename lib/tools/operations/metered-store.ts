@@ -18,7 +18,10 @@ export class MeteredStore implements Store {
     return this.#rows;
   }
 
-  /** Estimated from the sizes of the rows: one per 4 KB, or half of one on an index ("Read consistency", DynamoDB developer guide). */
+  /**
+   * Estimated from the sizes of the rows: one per 4 KB, or half of one on an index ("Read consistency", DynamoDB
+   * developer guide).
+   */
   get units(): number {
     return this.#units;
   }

@@ -43,7 +43,10 @@ export interface ScheduleView {
   readonly lost: (LostTicks & { readonly key: string }) | undefined;
 }
 
-/** A lost run has no job that an operator could cancel. So it needs attention only for this time, which covers a long weekend. */
+/**
+ * A lost run has no job that an operator could cancel. So it needs attention only for this time, which covers a long
+ * weekend.
+ */
 const lostRunsShownFor = days(4);
 
 /** Takes one query for each job that may have schedules, and one read for each schedule's last job. */

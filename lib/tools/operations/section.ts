@@ -1,8 +1,8 @@
 import { formatError } from './format.ts';
 
 /**
- * A part of a page that is read on its own. If that fails, the other parts are still shown, and this one never looks empty.
- * `cut-off` means that there is more than `value` has, so a count of 100 is shown as "100+".
+ * A part of a page that is read on its own. If that fails, the other parts are still shown, and this one never looks
+ * empty. `cut-off` means that there is more than `value` has, so a count of 100 is shown as "100+".
  */
 export type Section<Value> =
   | { readonly kind: 'read' | 'cut-off'; readonly value: Value }

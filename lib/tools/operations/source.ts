@@ -41,8 +41,8 @@ export interface Database {
 export type JobSource = Omit<Source, 'queues'>;
 
 /**
- * Checks data against the schemas of a job. That runs the user's code, which may be in another process, so arguments and
- * results are plain data. Both methods throw a Failure whose message says what is wrong.
+ * Checks data against the schemas of a job. That runs the user's code, which may be in another process, so arguments
+ * and results are plain data. Both methods throw a Failure whose message says what is wrong.
  */
 export interface JobChecks {
   checkRequest(

@@ -30,7 +30,10 @@ export type LinkTarget =
 /** `active` means queued or running. */
 export type JobTab = 'all' | 'active' | 'waiting' | 'retrying' | 'failed';
 
-/** Builds a text from a template, as in say`It failed with ${code(name)}.` The values `undefined` and `false` add nothing. */
+/**
+ * Builds a text from a template, as in say`It failed with ${code(name)}.` The values `undefined` and `false` add
+ * nothing.
+ */
 export function say(
   strings: TemplateStringsArray,
   ...values: readonly (Text | TextPart | undefined | false)[]

@@ -84,7 +84,10 @@ export class OpenWaits {
     this.#queueIfOver(wait);
   }
 
-  /** Nobody tells a running parent that its children have ended. So we look, before another wait wins a race against them. */
+  /**
+   * Nobody tells a running parent that its children have ended. So we look, before another wait wins a race against
+   * them.
+   */
   async #findEndedChildren(): Promise<WaitCall | undefined> {
     const { attempt } = this.#parts;
     const { store, clock } = attempt.backend;

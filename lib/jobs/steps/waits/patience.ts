@@ -12,9 +12,9 @@ import type { AttemptState } from '../../attempt/attempt.ts';
 /**
  * How long the runner waits for the code to call a step that an earlier attempt has saved.
  *
- * A deployment may have removed that step, or its branch may still be busy, for example with `await gzip(…)`. The runner
- * can't tell which, so it waits for three quarters of the attempt's time, but at most 10 minutes. That time starts again
- * whenever a step or wait ends. If the attempt's own deadline comes first, the attempt is repeated.
+ * A deployment may have removed that step, or its branch may still be busy, for example with `await gzip(…)`. The
+ * runner can't tell which, so it waits for three quarters of the attempt's time, but at most 10 minutes. That time
+ * starts again whenever a step or wait ends. If the attempt's own deadline comes first, the attempt is repeated.
  */
 export class Patience {
   readonly #attempt: AttemptState;

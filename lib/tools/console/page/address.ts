@@ -6,7 +6,10 @@ interface Page {
   readonly [parameter: string]: string | undefined;
 }
 
-/** Returns the address of a page, such as `/<token>/jobs?tab=failed`. A link to a page without parameters needs only its name. */
+/**
+ * Returns the address of a page, such as `/<token>/jobs?tab=failed`. A link to a page without parameters needs only its
+ * name.
+ */
 export function toAddress({ kind, ...query }: Page): string {
   const entries = Object.entries(query).filter(([, value]) => value !== undefined);
   const url = new URL(`${kind}?${new URLSearchParams(entries as string[][])}`, location.href);

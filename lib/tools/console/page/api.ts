@@ -5,7 +5,9 @@ import { capitalize } from './format.ts';
 /** The server's routes. Pass a call to {@link readBody} to get its result. */
 export const api = hc<ConsoleApi>(new URL('api', location.href).href);
 
-/** Returns the body of a response. If the server has refused the request, it throws an error with the server's message. */
+/**
+ * Returns the body of a response. If the server has refused the request, it throws an error with the server's message.
+ */
 export async function readBody<Body>(
   request: Promise<{ readonly status: number; json(): Promise<Body> }>,
 ): Promise<Body> {

@@ -11,7 +11,9 @@ const timeOfDay = new Intl.DateTimeFormat('en', { ...clock, second: '2-digit' })
 const dayAndTime = new Intl.DateTimeFormat('en', { ...clock, month: 'short', day: 'numeric' });
 const fullTime = new Intl.DateTimeFormat('en', { dateStyle: 'full', timeStyle: 'long' });
 
-/** In the browser's time zone, which it names. A time within 12 hours of `now` has seconds, and any other has its date. */
+/**
+ * In the browser's time zone, which it names. A time within 12 hours of `now` has seconds, and any other has its date.
+ */
 export function formatTime(time: number, now: number): string {
   return (Math.abs(time - now) < 12 * 3_600_000 ? timeOfDay : dayAndTime).format(time);
 }

@@ -132,7 +132,10 @@ async function checkRetrying(source: JobSource, { name, retrying }: NameIndexes)
   return [alert];
 }
 
-/** The timer leaves queued jobs alone on purpose while their queue is long. So if they are overdue, the workers are behind. */
+/**
+ * The timer leaves queued jobs alone on purpose while their queue is long. So if they are overdue, the workers are
+ * behind.
+ */
 function checkWorkers({ backend }: JobSource, { name, active }: NameIndexes): readonly Alert[] {
   const overdue = listOverdue(listItems(active), backend.clock.now());
   if (overdue.length === 0) return [];
@@ -201,7 +204,10 @@ async function reportBlockingJob(source: JobSource, job: JobRow): Promise<Alert>
   };
 }
 
-/** The relay normally handles a change within a second, and then removes `needsRelay`. The timer does so after two minutes. */
+/**
+ * The relay normally handles a change within a second, and then removes `needsRelay`. The timer does so after two
+ * minutes.
+ */
 async function checkRelay(source: JobSource, unchecked: Section<readonly DueItem[]>) {
   if (unchecked.kind === 'failed')
     return [reportUnreadable('whether the relay is late', unchecked.reason)];

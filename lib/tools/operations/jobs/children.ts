@@ -36,8 +36,8 @@ export function readChildren(
       const total = sinceThis.reduce((sum, [, record]) => sum + record.count, 0);
       const isCheap =
         sinceThis.length <= maxCountedByDefault.steps && total <= maxCountedByDefault.children;
-      // The name that the user gave to `job.all` is that of its wait. There is no wait while the children are still being
-      // created, or after the job was erased.
+      // The name that the user gave to `job.all` is that of its wait. There is no wait while the children are still
+      // being created, or after the job was erased.
       const [name = 'children'] = waits.find(([, wait]) => wait.children === step) ?? [];
       const read = async () => found(await readProgress(source, job, { step, count }));
       const progress = isCheap || settings.countsAllChildren ? await readSection(read) : undefined;

@@ -1,4 +1,5 @@
-// What has happened to a job apart from its steps: the changes that its row shows, and its rows in the table `messages`.
+// What has happened to a job apart from its steps: the changes that its row shows, and its rows in the table
+// `messages`.
 
 import type { FailureText } from '../../../core/failures/failure-text.ts';
 import type { Row, Store } from '../../../core/ports/store.ts';
@@ -49,7 +50,10 @@ export function listChanges(job: JobRow): readonly JobChange[] {
   ].sort((a, b) => a.time - b.time);
 }
 
-/** The steps show only their latest run. Without this, a card that was charged, refunded and charged would show one charge. */
+/**
+ * The steps show only their latest run. Without this, a card that was charged, refunded and charged would show one
+ * charge.
+ */
 function listRetryFromStep({ retriedFrom }: JobRow): readonly JobChange[] {
   if (retriedFrom === undefined) return [];
   const { time, count, names } = retriedFrom;

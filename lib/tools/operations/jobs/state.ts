@@ -95,8 +95,9 @@ export function describeRemoval({ catalog }: JobSource, job: JobRow): Text | und
 }
 
 /**
- * Says which service or deployment a job waits for, since when, and when it gives up. It speaks of the job and not of the service,
- * because a row only knows what its own attempts have met: the service may have gone down earlier, and may be back.
+ * Says which service or deployment a job waits for, since when, and when it gives up. It speaks of the job and not of
+ * the service, because a row only knows what its own attempts have met: the service may have gone down earlier, and may
+ * be back.
  */
 export function describeOutage({ catalog }: JobSource, job: JobRow, subject = 'It') {
   const { unavailableSince: since, failure } = job;

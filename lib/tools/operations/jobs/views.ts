@@ -54,8 +54,8 @@ export interface JobsQuery {
 
 export interface JobsView {
   /**
-   * It is cut off if there is a next page. With both a group and a tab, it can be empty even then, because the jobs of a
-   * group are filtered by their status after they were read.
+   * It is cut off if there is a next page. With both a group and a tab, it can be empty even then, because the jobs of
+   * a group are filtered by their status after they were read.
    */
   readonly jobs: Section<readonly JobSummary[]>;
   readonly unreadable: readonly UnreadableJob[];

@@ -24,8 +24,8 @@ export function listLines(items: readonly DueItem[]): readonly string[] {
 /**
  * Reads the groups that failed jobs block, and then those of the other lines.
  *
- * The index `due` already shows that a failed job blocks its group, but for any other group only its line does. So if there are
- * others, at most half of the groups that are read come from the partition `blocked`.
+ * The index `due` already shows that a failed job blocks its group, but for any other group only its line does. So if
+ * there are others, at most half of the groups that are read come from the partition `blocked`.
  */
 export async function readGroupFronts(
   store: Store,

@@ -1,4 +1,5 @@
-// Reads the front of a line: who has its slots, and the first jobs that wait. A long line costs no more than a short one.
+// Reads the front of a line: who has its slots, and the first jobs that wait. A long line costs no more than a short
+// one.
 
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
@@ -46,7 +47,9 @@ export async function readHolders(store: Store, line: string, most: number): Pro
   return { ids, jobs: await Promise.all(ids.slice(0, most).map((id) => requireJob(store, id))) };
 }
 
-/** Reads the first jobs that wait. Each entry of a line has a copy of its job's state, so their own rows are not read. */
+/**
+ * Reads the first jobs that wait. Each entry of a line has a copy of its job's state, so their own rows are not read.
+ */
 export async function readWaiting(
   store: Store,
   line: string,

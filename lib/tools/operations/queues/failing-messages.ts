@@ -39,7 +39,9 @@ export interface MessageAction {
 /** Closer to its next attempt, a message may be running already, and must stay hidden. */
 const safetyMargin = seconds(5);
 
-/** Reads the failing messages of one queue, or of all. `hasMessages` adds their errors' messages, which may be personal. */
+/**
+ * Reads the failing messages of one queue, or of all. `hasMessages` adds their errors' messages, which may be personal.
+ */
 export async function listFailingMessages(
   source: Source,
   { name, hasMessages }: { readonly name?: string | undefined; readonly hasMessages?: boolean },
@@ -119,7 +121,10 @@ export function findFirstOfGroup<Message extends FailingMessageView>(
     .sort((a, b) => b.nextAttemptAt - a.nextAttemptAt)[0];
 }
 
-/** The message is gone then, as after a purge. Or its queue is paused or behind, which has an alert or an alarm of its own. */
+/**
+ * The message is gone then, as after a purge. Or its queue is paused or behind, which has an alert or an alarm of its
+ * own.
+ */
 export const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): boolean =>
   elapsed(nextAttemptAt, now) > thresholds.waitTime;
 

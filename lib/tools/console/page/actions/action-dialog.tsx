@@ -13,7 +13,9 @@ import { Command } from './command.tsx';
 import { Confirmation, FieldInput, TextInput } from './inputs.tsx';
 import { useShowOutcome } from './use-show-outcome.tsx';
 
-/** Says what an action will do, asks for what it needs, and applies it. Without `--write`, it offers only the command. */
+/**
+ * Says what an action will do, asks for what it needs, and applies it. Without `--write`, it offers only the command.
+ */
 export function ActionDialog({ action }: { action: Action }) {
   const { fields = [] } = action;
   const { kind, canWrite } = useSource();

@@ -7,7 +7,7 @@ const maxColouredLength = 20_000;
 export function Json({ value }: { value: unknown }) {
   const text = JSON.stringify(value, undefined, 2) ?? '';
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: a long value scrolls, which the keyboard can do only with the focus
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard can scroll a long value only with the focus
     <pre class="json" tabIndex={0}>
       {text.length > maxColouredLength ? text : text.split(token).map(colourToken)}
     </pre>

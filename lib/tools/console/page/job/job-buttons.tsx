@@ -114,7 +114,9 @@ function createRetryFromStep(offer: Offer & { kind: 'retry-from' }): Action {
   };
 }
 
-/** No step is chosen at first. One too early would charge twice, and one too late would ship an order that was refunded. */
+/**
+ * No step is chosen at first. One too early would charge twice, and one too late would ship an order that was refunded.
+ */
 function listStepFields({ steps, hasStartedJobs }: StepChoice): readonly Field[] {
   if (steps.length === 0) return [];
   const label = 'Force: continue with the jobs that its steps have started';

@@ -29,8 +29,8 @@ export interface Mark {
 /**
  * Places every start and end, oldest first.
  *
- * A job may run a step for 100 ms and then wait for two days. Drawn to scale, the step would be invisible. So the distance
- * between two neighbouring marks grows only with the logarithm of the time between them.
+ * A job may run a step for 100 ms and then wait for two days. Drawn to scale, the step would be invisible. So the
+ * distance between two neighbouring marks grows only with the logarithm of the time between them.
  */
 export function placeMarks(rows: readonly Row[], now: number): readonly Mark[] {
   const times = [...new Set(rows.flatMap(({ span }) => [span.start, getEnd(span, now)]))].sort(

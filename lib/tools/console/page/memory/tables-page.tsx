@@ -36,7 +36,7 @@ function Rows({ name, count, columns, rows }: RowsProps) {
   return (
     <Card title={name} note={`${shown}${formatNumber(count)} ${count === 1 ? 'row' : 'rows'}`}>
       {count > 0 && (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: a wide table scrolls, which the keyboard can do only with the focus
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls a wide table only with the focus
         <div class="rows" tabIndex={0}>
           <Table<readonly string[]>
             rows={rows}

@@ -16,7 +16,10 @@ interface WaitingMessagesProps {
   readonly failing: Section<readonly FailingMessageView[]> | undefined;
 }
 
-/** Draws the messages of a queue in memory, one lane for each group. SQS can't list them, so a deployment has none of this. */
+/**
+ * Draws the messages of a queue in memory, one lane for each group. SQS can't list them, so a deployment has none of
+ * this.
+ */
 export function WaitingMessages({ name, failing }: WaitingMessagesProps) {
   const { isInMemory, catalog } = useSource();
   const { answer, error } = usePoll(isInMemory ? 'messages' : undefined, () =>

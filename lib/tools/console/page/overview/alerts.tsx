@@ -24,8 +24,8 @@ const alertLooks: Readonly<Record<Alert['kind'], Look>> = {
 };
 
 export function Alerts({ alerts }: { alerts: readonly Alert[] }) {
-  // If an alert's key changes, Preact replaces its button, which loses the focus. A title has counts and ages that change
-  // with each read, so the key is the alert's kind and its link, with a number if several have the same.
+  // If an alert's key changes, Preact replaces its button, which loses the focus. A title has counts and ages that
+  // change with each read, so the key is the alert's kind and its link, with a number if several have the same.
   const subjects = alerts.map(({ kind, link }) => `${kind} ${link ? toAddress(link.to) : ''}`);
   return (
     <ul class="card findings">

@@ -27,7 +27,8 @@ export function planRetry(jobs: readonly JobRow[]): readonly Round[] {
 
 /**
  * The end of a job starts the one that waits for it, which the operator wants to cancel too. So a parent comes before
- * its children. At each level of a family, the jobs that wait for their group come first, and then those that wait for a limit.
+ * its children. At each level of a family, the jobs that wait for their group come first, and then those that wait for
+ * a limit.
  */
 export function planCancel(jobs: readonly JobRow[]): readonly Round[] {
   const { isParent, countAncestors } = findFamilies(jobs);

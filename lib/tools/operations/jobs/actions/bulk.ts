@@ -30,7 +30,10 @@ interface Selected {
   readonly left: number;
 }
 
-/** Fixes the list of jobs that `applyBulkAction` will change, and says what that does. Filters without a status retry failed jobs. */
+/**
+ * Fixes the list of jobs that `applyBulkAction` will change, and says what that does. Filters without a status retry
+ * failed jobs.
+ */
 export async function previewBulkAction(
   source: JobSource,
   { kind, filters }: BulkSelection,

@@ -52,7 +52,10 @@ export interface JobOutcome extends ActionOutcome {
   readonly id: JobId;
 }
 
-/** An action that the page offers for a job, as a button. The page adds what the operator types, and makes a {@link JobAction} of it. */
+/**
+ * An action that the page offers for a job, as a button. The page adds what the operator types, and makes a
+ * {@link JobAction} of it.
+ */
 export type Offer = { readonly label: string; readonly job: SeenJob } & (
   | { readonly kind: 'retry' | 'cancel'; readonly force: boolean }
   | ({ readonly kind: 'retry-from'; readonly force: boolean } & StepChoice)

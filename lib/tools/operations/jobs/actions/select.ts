@@ -9,7 +9,9 @@ import { selectJobNames } from '../../catalog.ts';
 import type { JobSource } from '../../source.ts';
 import { getLineName } from '../phrases.ts';
 
-/** `active` means queued or running. `retrying` means that the last attempt failed, and that the job has not finished. */
+/**
+ * `active` means queued or running. `retrying` means that the last attempt failed, and that the job has not finished.
+ */
 export const statusFilters = [
   'queued',
   'running',
@@ -26,7 +28,10 @@ export interface JobFilters {
   /** @default all jobs of the project */
   readonly name?: string | undefined;
   readonly status?: (typeof statusFilters)[number] | undefined;
-  /** An error's name, such as `http-503` or `TypeError`. `TypeError.56f223` selects one of the messages or hosts of that error. */
+  /**
+   * An error's name, such as `http-503` or `TypeError`. `TypeError.56f223` selects one of the messages or hosts of that
+   * error.
+   */
   readonly error?: string | undefined;
   /** When the job failed or began to fail, or else when it last changed. In milliseconds since 1970. */
   readonly since?: number | undefined;

@@ -11,7 +11,10 @@ import { wake } from '../../../../jobs/transitions.ts';
 /** Whether the job is in a sleep, or waits for a notification. */
 export const canSkip = (job: JobRow): boolean => listNextWaits(job).length > 0;
 
-/** Builds the write that wakes a job, and moves the end of its next waits to now. The job's code then sees them end as usual. */
+/**
+ * Builds the write that wakes a job, and moves the end of its next waits to now. The job's code then sees them end as
+ * usual.
+ */
 export function buildSkip(job: JobRow, now: Instant): Transition {
   const records = listNextWaits(job).map(([name, wait]) => [
     recordField('wait', name),
@@ -24,7 +27,9 @@ export function buildSkip(job: JobRow, now: Instant): Transition {
   );
 }
 
-/** Returns the waits that end first. A job that waits for a retry can have open waits too, but these don't hold it up. */
+/**
+ * Returns the waits that end first. A job that waits for a retry can have open waits too, but these don't hold it up.
+ */
 export function listNextWaits(job: JobRow) {
   if (job.reason !== 'time' && job.reason !== 'notification' && job.reason !== 'children')
     return [];
