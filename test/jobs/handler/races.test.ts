@@ -216,7 +216,7 @@ describe('a command', () => {
     const broken = defineJob({
       name: 'count',
       input: { '~standard': { version: 1, vendor: 'own', validate } },
-      retry: { maxAttempts: 2 },
+      retry: { maxAttempts: 2, maxUnavailable: seconds(0) },
       run: async () => {},
     });
 

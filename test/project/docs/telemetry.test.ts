@@ -23,7 +23,7 @@ function readDescriptions(): ReadonlyMap<string, string> {
     union?.members.map((member) => {
       const [comment] = ts.getJSDocCommentsAndTags(member);
       const name = member.name?.getText(file).replaceAll("'", '') ?? '';
-      return [name, ts.getTextOfJSDocComment(comment?.comment) ?? ''];
+      return [name, ts.getTextOfJSDocComment(comment?.comment)?.replaceAll('\n', ' ') ?? ''];
     }),
   );
 }
