@@ -13,10 +13,13 @@
  * | a follower is a duplicate or ignored  | the call leaves it out                                                 |
  * | a call for several messages throws    | nobody is blamed, and the head and each later message are called alone |
  * | that error has a `retryAfter`         | the head waits that long instead, and its group behind it              |
- * | a message fails, waits or is given up | the later results are dropped, because they may build on it            |
+ * | a message's result takes no effect    | the later results are dropped, because they may build on it            |
+ *
+ * A result takes no effect if it fails or delays its message, or if its commit finds a duplicate.
  *
  * On a standard queue, each message is a group by itself. There, one call for the whole batch (shared-call.ts) gives
- * each group its result beforehand. A message that gets none from it calls `handleBatch` alone, as a head.
+ * each group its result beforehand. A message that gets none from it calls `handleBatch` alone, as a head. If two have
+ * the same inbox id, the second returns to the queue for a second.
  */
 
 import type { SQSRecord } from 'aws-lambda';
@@ -99,7 +102,7 @@ export function createBatchProcessor(
     group.endMessage(message, outcome);
     return outcome;
   };
-  // A message that has its result must take it even after the deadline, or finished work would be repeated.
+  // While its group has results left, a message runs even after the deadline, or finished work would be repeated.
   const hasStarted = (message: Message<string>) =>
     getGroup(message).results.size > 0 || standardCall.hasStarted(message);
   return Object.assign(process, { hasStarted });
@@ -111,7 +114,7 @@ class GroupBatch {
   /** The results of the latest call, for the messages that have not ended yet. */
   readonly results = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
   readonly #invocation: Invocation;
-  /** Parsed messages that the user's code has not seen. It may change a body, so none is passed to it twice. */
+  /** Parsed messages that the user's code has not seen. `handleBatch` may change a body, so it gets none twice. */
   readonly #parsed = new WeakMap<SQSRecord, Message<unknown> | undefined>();
   /** Set once a call for several messages has thrown. */
   #callsOneByOne = false;
@@ -165,7 +168,12 @@ class GroupBatch {
     } catch (error) {
       if (messages.length === 1) throw error;
       this.#callsOneByOne = true;
-      const answer = reportSplit(this.#invocation, head, { error, size: messages.length }, context);
+      const answer = handleFailedCall(
+        this.#invocation,
+        head,
+        { error, size: messages.length },
+        context,
+      );
       if (answer) return answer;
       // The call may have changed the head's body, so it is parsed again.
       const unchanged = await this.parse({ ...head, body: head.record.body });
@@ -215,7 +223,7 @@ function createStandardCall(invocation: Invocation) {
   const candidates = batch.filter((message) => !isFifoRecord(message.record) && canShare(message));
   const byRecord = new Map(candidates.map((message) => [message.record, message]));
   const inboxIds = new Set<string>();
-  const copies = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
+  const postponedDuplicates = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
   const call = new SharedCall<SQSRecord, Message<unknown>>({
     records: [...byRecord.keys()],
     async parse(record) {
@@ -228,24 +236,29 @@ function createStandardCall(invocation: Invocation) {
       // If two messages have the same inbox id, the second returns to the queue. By its next receive, the inbox shows
       // whether the first is done.
       if (inboxIds.has(id))
-        copies.set(record, { message, result: retryLater({ after: seconds(1) }) });
+        postponedDuplicates.set(record, { message, result: retryLater({ after: seconds(1) }) });
       inboxIds.add(id);
-      return !copies.has(record);
+      return !postponedDuplicates.has(record);
     },
     handleBatch: (messages, context) => handler.handleBatch(messages, context),
     onError: (error, record, size, context) =>
-      reportSplit(invocation, byRecord.get(record) as Message<string>, { error, size }, context),
+      handleFailedCall(
+        invocation,
+        byRecord.get(record) as Message<string>,
+        { error, size },
+        context,
+      ),
   });
   return {
     join: async ({ record }: Message<string>, context: MessageContext) =>
-      (await call.join(record, context)) ?? copies.get(record),
+      (await call.join(record, context)) ?? postponedDuplicates.get(record),
     isShared: ({ record }: Message<string>) => byRecord.size > 1 && byRecord.has(record),
     hasStarted: ({ record }: Message<string>) => call.hasStarted(record),
   };
 }
 
 /** Reports that a call for several messages threw. Returns their answer if the error asks for a delay. */
-function reportSplit(
+function handleFailedCall(
   { observe, clock, classify }: Invocation,
   head: Message<unknown>,
   { error, size }: { readonly error: unknown; readonly size: number },

@@ -76,10 +76,8 @@ describe('the table of what costs an attempt', () => {
 
   it.each(rows)('is right about a run that has ended because $reason', ({ reason, ...cells }) => {
     const situation = situations[reason] ?? {};
-    // The situations with "see below" also meet the row "its time is up".
-    const expected = [cells.message, cells.job].map((cell) =>
-      cell?.replace('see below', 'failure'),
-    );
+    // The situations with "n/a" also meet the row "its time is up".
+    const expected = [cells.message, cells.job].map((cell) => cell?.replace('n/a', 'failure'));
 
     expect([judge('message', situation), judge('job', situation)]).toEqual(expected);
   });

@@ -6,8 +6,8 @@
  * | its worker shuts down or has lost the work     | interruption | interruption |
  * | of a permanent error                           | give-up      | give-up      |
  * | a request of our own has met an outage         | outage       | outage       |
- * | we have stopped it (`retry-uncounted`)         | interruption | see below    |
- * | its time is up, after progress                 | see below    | interruption |
+ * | we have stopped it (`retry-uncounted`)         | interruption | n/a          |
+ * | its time is up, after progress                 | n/a          | interruption |
  * | its time is up, after a late start             | interruption | interruption |
  * | its time is up, and our own requests were slow | outage       | outage       |
  * | its time is up                                 | failure      | failure      |
@@ -18,7 +18,9 @@
  * - `interruption` costs none, and the work runs again at once.
  * - `outage` costs none. The work backs off, and fires an alarm if that goes on.
  * - `give-up` ends the work, whatever attempts it has left.
- * - "See below" means that the row doesn't apply, so the later rows decide.
+ * - With `n/a`, the later rows decide.
+ *
+ * We *stop* a run, for example, if no time is left to call `handleBatch`. `maxUnavailable` is 24 hours by default.
  *
  * The *time is up* once the signal has fired, whatever the code then throws, because libraries turn the signal into
  * errors of their own. For a job, it is also up if the next step would probably not fit into the time that is left.

@@ -1,15 +1,14 @@
 /*
  * Finds out whether a write erases an attribute that the table's schema doesn't list. A Standard Schema can't name its
- * fields, so we learn them from what it does to the stored row. Say the schema lists `id` and `note`, and renames the
- * old attribute `memo` to `note`:
+ * fields, so we learn them from what it does to the stored row. To *probe* an attribute, we parse the row with a symbol
+ * as its value. No real field accepts one, so a schema that looks at the attribute reacts. Say the schema lists `id`
+ * and `note`, and renames the old attribute `memo` to `note`:
  *
- * | The write lacks | The parsed row | With a symbol as its value       | So it is | And the write |
+ * | The write lacks | The parsed row | If we probe it                   | So it is | And the write |
  * |-----------------|----------------|----------------------------------|----------|---------------|
  * | `note`          | has it         | (not tried)                      | listed   | may drop it   |
  * | `memo`          | lacks it       | parsing fails, or `note` is gone | renamed  | may drop it   |
  * | `GSI1PK`        | lacks it       | nothing changes                  | unlisted | is refused    |
- *
- * The symbol is a *probe*: no real field accepts one, so a schema that looks at the attribute reacts to it.
  */
 
 import { toFields } from '../../core/values/fields.ts';

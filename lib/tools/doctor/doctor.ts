@@ -24,7 +24,7 @@ const emulatorCodes: Readonly<Record<Emulator, readonly string[]>> = {
  * Checks a deployment without changing it: its resources, its event source mappings, its alarms and the
  * clock of this machine. What the user's work is doing is left to `lanekeeper status`.
  *
- * docs/reference/operator-policy.md lists the permissions that it needs.
+ * docs/reference/resources.md lists the permissions that it needs.
  */
 export async function runDoctor(settings: DoctorSettings = {}): Promise<DoctorReport> {
   const requestHandler = new DiagnosticHttpHandler();
