@@ -10,7 +10,10 @@ export async function downloadFile(c: Context, bucket: Bucket, key: string): Pro
   const info = await bucket.head(key);
   if (info === undefined) return c.text(`there is no file ${key}`, 404);
   c.header('content-type', 'application/octet-stream');
-  c.header('content-disposition', 'attachment');
+  c.header(
+    'content-disposition',
+    info.contentDisposition?.replace(/^inline/, 'attachment') ?? 'attachment',
+  );
   c.header('content-length', String(info.size));
   return stream(c, async (body) => {
     for await (const chunk of bucket.open(key)) await body.write(chunk);

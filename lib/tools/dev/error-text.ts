@@ -7,11 +7,13 @@ import { listErrors } from '../../core/failures/error-chain.ts';
 import { identifyError } from '../../core/failures/error-ids.ts';
 import { nameError } from '../../core/failures/error-names.ts';
 import { type Failure, isFailure } from '../../core/failures/failure.ts';
-import { createFailureText } from '../../core/failures/failure-text.ts';
+import { createFailureText, truncate } from '../../core/failures/failure-text.ts';
 import { getOwnFile } from '../../plan/own-files.ts';
 import type { ErrorReport } from './events.ts';
 
 const maxCauses = 3;
+/** An error may quote a whole document, which would bury all else in the terminal. */
+const maxMessageBytes = 4_096;
 
 export function reportFailure(failure: Failure): ErrorReport {
   const stored = createFailureText(failure);
@@ -34,8 +36,10 @@ export function formatThrown(thrown: unknown): string {
 
 /** A Failure explains itself. Any other error needs the frames of the user's code. */
 function formatWithFrames(error: Error): string {
-  if (isFailure(error)) return `${error.code}: ${error.message}`;
+  const message = truncate(String(error.message), maxMessageBytes);
+  if (isFailure(error)) return `${error.code}: ${message}`;
   return String(error.stack ?? error)
+    .replace(error.message, () => message)
     .split('\n')
     .filter((line) => !isForeignFrame(line))
     .map((line) => line.replace(/^ +at /, '  at '))

@@ -132,6 +132,7 @@ describe('a dead letter', () => {
     expect(parseJsonLines(failing.stdout)).toMatchObject([{ error }]);
     expect(letter).toMatchObject({ error });
     expect(list.stdout).toContain(`\nrequest id  ${requestIds.get('scans')}\n`);
+    expect(list.stdout).toContain('find the log with: lanekeeper status scans');
   });
 
   it.each([

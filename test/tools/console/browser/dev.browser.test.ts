@@ -88,7 +88,7 @@ describe("the link to a job's file", () => {
 
     const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
 
-    expect(download.suggestedFilename()).toBe('report.out');
+    expect(download.suggestedFilename()).toBe('Müller 1.out');
     expect(await text(await download.createReadStream())).toBe(html);
     await expect(page.goto((await link.getAttribute('href')) ?? '')).rejects.toThrow(
       'Download is starting',
@@ -100,7 +100,7 @@ describe("the link to a job's file", () => {
     const page = await open(toDeployment(dev), address);
 
     await page.getByRole('button', { name: 'Show input and output' }).click();
-    await page.getByText('report.out').waitFor();
+    await page.getByText(/ller_1\.out$/).waitFor();
 
     expect(await page.getByRole('link', { name: 'Download' }).count()).toBe(0);
   });
