@@ -202,7 +202,7 @@ describe('what only the console of lanekeeper dev can do', () => {
     expect(await response.text()).toBe('<script></script>');
     expect(Object.fromEntries(response.headers)).toMatchObject({
       'content-type': 'application/octet-stream',
-      'content-disposition': expect.stringMatching(/^attachment(;|$)/),
+      'content-disposition': expect.stringMatching(/^attachment; filename\*=/),
       'x-content-type-options': 'nosniff',
       'content-security-policy': expect.stringContaining("default-src 'none'"),
     });
