@@ -10,8 +10,8 @@ import { usePoll } from '../use-poll.ts';
 import { DeadLetters } from './dead-letters.tsx';
 import { FailingMessagesIfAny, useFailingMessages } from './failing-messages.tsx';
 import { QueueButton } from './queue-button.tsx';
-import { SendButton } from './send-button.tsx';
 import { ResourcesCard } from './resources-card.tsx';
+import { SendButton } from './send-button.tsx';
 
 export function QueuePage() {
   const { name = '' } = useQuery<'name'>();
