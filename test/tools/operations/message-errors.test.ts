@@ -74,6 +74,15 @@ describe('a failing message', () => {
     },
   );
 
+  it('is listed by status, with the command that shows its stack', async () => {
+    const { send, lanekeeper } = await startParcels();
+    await send('scans');
+
+    const { stdout } = await lanekeeper('status scans');
+
+    expect(stdout).toMatch(/\np-9 +TypeError .*\n {2}\$ lanekeeper groups show scans p-9\n/);
+  });
+
   it("keeps its error's text to itself until an operator asks for it", async () => {
     const { source, send, lanekeeper } = await startParcels();
     await send('scans');
