@@ -102,7 +102,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     await page.getByText('No alarms are known here').waitFor();
     const problems = await findProblems(page);
 
-    await page.getByRole('link', { name: 'Open its queue' }).click();
+    await page.getByRole('link', { name: "A queue's page names the log" }).click();
     await page.getByRole('heading', { level: 1, name: 'Queues' }).waitFor();
     await page.getByRole('link', { name: 'webhooks', exact: true }).click();
     await page.getByText(/^aws logs tail \S+webhooks\S+ --region eu-central-1 /).waitFor();

@@ -24,7 +24,8 @@ export function OverviewPage() {
           <>
             {blindSpot && (
               <p class="intro">
-                {blindSpot} {kind === 'deployment' && <a href="queues">Open its queue.</a>}
+                {blindSpot}{' '}
+                {kind === 'deployment' && <a href="queues">A queue's page names the log.</a>}
               </p>
             )}
             {alerts.length > 0 && <Alerts alerts={alerts} />}
