@@ -26,7 +26,7 @@ export function parseGroupId(value: unknown): GroupId {
       : `a ${typeof value}`;
   throw fatal(
     'group-id-invalid',
-    `a group id must have 1 to 128 letters, digits or punctuation marks, got ${got}`,
+    `a group id must have 1 to 128 ASCII letters, digits or punctuation marks, got ${got}`,
   );
 }
 

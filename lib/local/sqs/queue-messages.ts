@@ -77,7 +77,7 @@ export function validateMessage(
   if (isFifo && !/^[!-~]{1,128}$/.test(dedupId))
     throw fatal(
       'dedup-id-invalid',
-      `a deduplication id must have 1 to 128 letters, digits or punctuation marks, got ${JSON.stringify(dedupId.slice(0, 140))} (${dedupId.length} characters)`,
+      `a deduplication id must have 1 to 128 ASCII letters, digits or punctuation marks, got ${JSON.stringify(dedupId.slice(0, 140))} (${dedupId.length} characters)`,
     );
 }
 
