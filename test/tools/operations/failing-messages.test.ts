@@ -154,6 +154,16 @@ describe('a message that blocks its group', () => {
     expect(shop.runs).toEqual(['B1', 'A2']);
   });
 
+  it('cannot be retried once it is skipped, since it will not run again', async () => {
+    await using shop = await startWebhooks();
+    await applyQueueAction(shop.source, { kind: 'pause', queue: 'webhooks' });
+    await shop.act('skip-message');
+
+    expect(await shop.act('retry-message')).toBe(
+      'refused: The first message of group A was skipped. Redrive it once it is a dead letter.',
+    );
+  });
+
   it('leaves the overview after its queue was purged, although the queue has new messages', async () => {
     await using shop = await startWebhooks();
     shop.purge();

@@ -122,8 +122,8 @@ export function findFirstOfGroup<Message extends FailingMessageView>(
 }
 
 /**
- * The message is gone then, as after a purge. Or its queue is paused or behind, which has an alert or an alarm of its
- * own.
+ * Whether the next attempt is long overdue. Either the message is gone, as after a purge, or its queue is paused or
+ * behind, which has an alert or an alarm of its own.
  */
 export const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): boolean =>
   elapsed(nextAttemptAt, now) > thresholds.waitTime;
@@ -149,7 +149,7 @@ export async function previewMessageAction(
   source: Source,
   action: MessageAction,
 ): Promise<Preview> {
-  const { queue, message } = await findFirstMessage(source, action);
+  const { queue, message, refusal } = await findFirstMessage(source, action);
   const isSkip = action.kind === 'skip-message';
   const verb = isSkip ? 'Skip' : 'Retry';
   const effects = isSkip
@@ -161,7 +161,7 @@ export async function previewMessageAction(
   return {
     title: `${verb} the first message of group ${action.group}?`,
     button: verb,
-    effects: message ? effects : [describeMissing(queue, action)],
+    effects: message ? effects : [refusal],
     isPossible: message !== undefined,
     command: formatCommand(source, `groups ${verb.toLowerCase()}`, [queue.name, action.group]),
   };
@@ -172,16 +172,13 @@ export async function applyMessageAction(
   action: MessageAction,
 ): Promise<ActionOutcome> {
   checkReason(action.reason);
-  const { queue, message } = await findFirstMessage(source, action);
+  const { queue, message, refusal } = await findFirstMessage(source, action);
   const isSkip = action.kind === 'skip-message';
   if (
     message === undefined ||
     (isSkip && !(await saveSkip(source, queue, message.id, action.reason)))
   )
-    return {
-      kind: action.messageId ? 'stale' : 'refused',
-      message: describeMissing(queue, action),
-    };
+    return { kind: action.messageId ? 'stale' : 'refused', message: refusal };
 
   const when = await bringAttemptForward(source, queue, message);
   const effect = isSkip ? 'becomes a dead letter' : 'runs again';
@@ -191,10 +188,17 @@ export async function applyMessageAction(
   };
 }
 
-async function findFirstMessage(source: Source, { queue: name, group, messageId }: MessageAction) {
-  const queue = await findQueue(source, name);
+/** `refusal` is what to say if there is no message to act on. */
+async function findFirstMessage(source: Source, action: MessageAction) {
+  const { kind, group, messageId } = action;
+  const queue = await findQueue(source, action.queue);
   const first = findFirstOfGroup((await readMessages(source, queue)).value, group);
-  return { queue, message: (messageId ?? first?.id) === first?.id ? first : undefined };
+  const message = (messageId ?? first?.id) === first?.id ? first : undefined;
+  if (kind === 'retry-message' && message?.isSkipped) {
+    const refusal = say`The first message of group ${group} was skipped. Redrive it once it is a dead letter.`;
+    return { queue, message: undefined, refusal };
+  }
+  return { queue, message, refusal: describeMissing(queue, action) };
 }
 
 function describeMissing({ name }: CatalogQueue, { group, messageId }: MessageAction): Text {
