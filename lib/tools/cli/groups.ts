@@ -60,7 +60,9 @@ export const groupsShow = defineCommand({
 function describeGroup({ isBlocked, causes, line }: GroupView): string {
   if (isBlocked) return 'is blocked';
   const isRetrying = causes[0]?.kind === 'retry' || line?.holders[0]?.reason === 'retry';
-  return isRetrying ? 'waits for a retry' : 'is not blocked';
+  if (isRetrying) return 'waits for a retry';
+  // Only jobs have a line. A message may fail without a row, or behind more rows than we read.
+  return line ? 'is not blocked' : 'has no known failure';
 }
 
 /** Why a message fails. Only `data` may be personal. */

@@ -83,6 +83,14 @@ describe('a failing message', () => {
     expect(stdout).toMatch(/\np-9 +TypeError .*\n {2}\$ lanekeeper groups show scans p-9\n/);
   });
 
+  it('is not ruled out for a group without a recorded failure', async () => {
+    const { lanekeeper } = await startParcels();
+
+    const { stdout } = await lanekeeper('groups show scans p-1');
+
+    expect(stdout).toContain('Group p-1 of scans has no known failure.\n');
+  });
+
   it("keeps its error's text to itself until an operator asks for it", async () => {
     const { source, send, lanekeeper } = await startParcels();
     await send('scans');
