@@ -94,7 +94,8 @@ export function createBatchProcessor(
   const process: ProcessMessage = async (message, context) => {
     context.worker?.requestWholeGroups();
     const group = getGroup(message);
-    // A message that shares its time with others is not to blame if that time runs out.
+    // A message that shares a call with others is not to blame if the time runs out. So it counts as one that started
+    // late (retries/attempt-cost.ts), and the error of its timeout names `batchSize`.
     const isShared = standardCall.isShared(message) || group.findFollowers(message).length > 0;
     const isLateStart = context.isLateStart || isShared;
     const sharesInvocation = () => context.sharesInvocation() || (isShared && !context.worker);
@@ -114,7 +115,7 @@ class GroupBatch {
   /** The results of the latest call, for the messages that have not ended yet. */
   readonly results = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
   readonly #invocation: Invocation;
-  /** Parsed messages that the user's code has not seen. `handleBatch` may change a body, so it gets none twice. */
+  /** Parsed messages that the user's code has not seen. It may change a body, so a second call parses it again. */
   readonly #parsed = new WeakMap<SQSRecord, Message<unknown> | undefined>();
   /** Set once a call for several messages has thrown. */
   #callsOneByOne = false;
@@ -277,7 +278,10 @@ function handleFailedCall(
   return retryLater({ after: min(failure.retryAfter, durations.maxVisibilityTimeout) });
 }
 
-/** A redelivered message runs alone, so that a timeout or a crash is counted against the message that caused it. */
+/**
+ * A redelivered message runs alone, so that a timeout or a crash is counted against the message that caused it. So does
+ * one whose body a middleware has parsed, because sqs-handler.ts refuses it.
+ */
 const canShare = (message: Message<string>): boolean =>
   readReceiveCount(message.record) === 1 && typeof message.body === 'string';
 

@@ -54,7 +54,7 @@ function judge(of: EndedRun['of'], situation: Situation, unavailableFor = hours(
     of,
     context,
     retry: resolveRetryPolicy(),
-    stopReason: situation.isShutDown && transient('shutdown', 'the worker shuts down'),
+    handBackReason: situation.isShutDown && transient('shutdown', 'the worker shuts down'),
     hasProgressed: of === 'job' && situation.hasProgressed === true,
     unavailableFor,
     explainTimeout: () => transient('timed-out', 'it took too long'),

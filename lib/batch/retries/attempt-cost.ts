@@ -54,8 +54,8 @@ export interface EndedRun {
   readonly of: 'message' | 'job';
   readonly context: MessageContext;
   readonly retry: RetryPolicy;
-  /** Why the worker has stopped the run, if it has. */
-  readonly stopReason?: Failure | undefined;
+  /** Set if the worker shuts down, or has lost the work. */
+  readonly handBackReason?: Failure | undefined;
   readonly hasProgressed?: boolean;
   /** How much of `retry.maxUnavailable` earlier runs have used. */
   readonly unavailableFor: Duration;
@@ -72,7 +72,7 @@ export interface Cost {
 
 /** Goes through the table for a run that has thrown. */
 export function judgeError(run: EndedRun, error: unknown): Cost {
-  if (run.stopReason) return { kind: 'interruption', failure: run.stopReason };
+  if (run.handBackReason) return { kind: 'interruption', failure: run.handBackReason };
   const { kind, failure } = classifyError(error, run.retry.classify);
   if (failure.action === 'give-up') return { kind: 'give-up', failure };
   if (isOwnOutage(failure)) return { kind: 'outage', failure };
@@ -86,7 +86,7 @@ export function judgeError(run: EndedRun, error: unknown): Cost {
 
 /** Goes through the table for a run whose time is up. */
 export function judgeTimeout(run: EndedRun, thrown?: Failure): Cost {
-  if (run.stopReason) return { kind: 'interruption', failure: run.stopReason };
+  if (run.handBackReason) return { kind: 'interruption', failure: run.handBackReason };
   const timeout = { failure: run.explainTimeout(thrown), isTimeout: true } as const;
   if (run.hasProgressed || run.context.isLateStart) return { kind: 'interruption', ...timeout };
   // This could recur for ever, for example if loading the saved steps always takes too long. So it needs an alarm.

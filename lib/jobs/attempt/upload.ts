@@ -50,8 +50,8 @@ export async function uploadCandidate(
 }
 
 /**
- * Asks for the first chunk now, because the bucket may load its SDK before it reads. Until a stream has a reader, it
- * drops its bytes if it has a `data` listener or its child process exits, and an error in it ends our process.
+ * Starts reading now, because the bucket may first load its SDK. Meanwhile, an unread stream could lose bytes (to a
+ * `data` listener, or when its child process exits), and an error in it would end our process.
  */
 function startReading(chunks: AsyncGenerator<Uint8Array>): AsyncIterable<Uint8Array> {
   const first = chunks.next();
