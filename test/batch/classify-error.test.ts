@@ -110,6 +110,7 @@ describe("an error of the user's code", () => {
     'EPIPE',
     'ETIMEDOUT',
     'UND_ERR_CONNECT_TIMEOUT',
+    'UND_ERR_RES_CONTENT_LENGTH_MISMATCH',
     'UND_ERR_SOCKET',
   ])('with the code %s is an outage', (code) => {
     expect(classifyError(errorWithCode(code)).kind).toBe('outage');
