@@ -6,7 +6,13 @@ import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { emitMessageOutcome } from '../batch/telemetry.ts';
 import { type Failure, fatal } from '../core/failures/failure.ts';
-import { type FailureRow, readFailureRow, updateFailureRow } from './failure-rows.ts';
+import {
+  buildFailing,
+  type Failing,
+  type FailureRow,
+  readFailureRow,
+  updateFailureRow,
+} from './failure-rows.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
 
@@ -33,11 +39,9 @@ type Start =
  * One crash alone never makes a message poison, because another message may have caused it, or DynamoDB may have been
  * down at the end. The message runs alone next, and a run that ends clears its crashes.
  */
-export async function recordStart(
-  delivery: Delivery,
-  { failures, crashes }: FailureRow,
-): Promise<Start> {
-  const { backend, context, isolation, message } = delivery;
+export async function recordStart(delivery: Delivery, row: FailureRow): Promise<Start> {
+  const { failures, crashes } = row;
+  const { context, isolation, message } = delivery;
   if (readReceiveCount(message.record) < firstRecordedReceive)
     return { kind: 'run', isRecorded: false };
 
@@ -47,15 +51,25 @@ export async function recordStart(
   if (crashes > 0) {
     const outcome = isolation.deferUntilAlone(message, context);
     if (outcome !== undefined) return { kind: 'wait', outcome };
-    emitMessageOutcome(backend, message, {
-      kind: 'failed',
-      failure: crashFailure(crashes),
-      attempt,
-    });
   }
+  const failing = crashes > 0 ? reportCrash(delivery, row) : undefined;
   const startedIn = context.lambdaContext?.awsRequestId;
-  await updateFailureRow(delivery, { crashes: crashes + 1, ...(startedIn && { startedIn }) });
+  const known = { ...(startedIn && { startedIn }), ...(failing && { failing }) };
+  await updateFailureRow(delivery, { crashes: crashes + 1, ...known });
   return { kind: 'run', isRecorded: true };
+}
+
+/**
+ * Reports the crash of the previous run, and returns what operators should see of it. The run that begins now is the
+ * next attempt. A message that blocks its group is shown already.
+ */
+function reportCrash(delivery: Delivery, row: FailureRow): Failing | undefined {
+  const { failures, crashes, startedIn, failing } = row;
+  const attempt = failures + crashes;
+  const outcome = { kind: 'failed', failure: crashFailure(crashes), attempt } as const;
+  emitMessageOutcome(delivery.backend, delivery.message, outcome);
+  if (failing?.blocksGroup) return undefined;
+  return buildFailing({ ...delivery, failedIn: startedIn }, row, outcome);
 }
 
 function isLastAttempt({ context, message, retry }: Delivery, attempt: number): boolean {

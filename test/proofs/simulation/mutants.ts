@@ -139,7 +139,7 @@ export const mutants: Mutants = {
   'crashes-not-counted': [
     {
       file: 'lib/queues/crashes.ts',
-      find: 'await updateFailureRow(delivery, { crashes: crashes + 1, ...(startedIn && { startedIn }) });',
+      find: 'await updateFailureRow(delivery, { crashes: crashes + 1, ...known });',
       replace: '',
     },
   ],

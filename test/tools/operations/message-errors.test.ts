@@ -83,6 +83,27 @@ describe('a failing message', () => {
     expect(stdout).toMatch(/\np-9 +TypeError .*\n {2}\$ lanekeeper groups show scans p-9\n/);
   });
 
+  it('shows that it crashes its process, with the request id of the crash, and can be skipped', async () => {
+    const crashedIn: (string | undefined)[] = [];
+    const { local, source, requestIds, send, lanekeeper } = await startParcels(() => {
+      crashedIn.push(requestIds.get('scans'));
+      return crashWorker();
+    });
+    await send('scans');
+    while (crashedIn.length < 4) await local.clock.advance(seconds(10));
+
+    const { stdout } = await lanekeeper('groups show scans p-9');
+    const status = await lanekeeper('status scans');
+    await lanekeeper('groups skip scans p-9');
+    await local.clock.advance(hours(1));
+
+    expect(stdout).toContain('has failed once with "crashed"');
+    expect(stdout).toMatch(new RegExp(`\nrequest id +${crashedIn[2]}\n`));
+    expect(status.stdout).toMatch(/\np-9 +crashed .* the process ended/);
+    expect(crashedIn).toHaveLength(4);
+    expect((await listDeadLetters(source, 'scans')).value).toMatchObject([{ error: 'skipped' }]);
+  });
+
   it('is not ruled out for a group without a recorded failure', async () => {
     const { lanekeeper } = await startParcels();
 
