@@ -1,25 +1,33 @@
 /*
  * `handleBatch` takes several messages, but retries, the inbox and dead letters concern one message at a time. So each
- * message takes the usual path, on which this file stands in for the user's `handle`. In a group of a FIFO queue:
+ * message takes the usual path, on which this file stands in for the user's `handle`:
  *
- * 1. The first message, the *head*, calls `handleBatch` for itself and for the messages behind it, its *followers*.
- * 2. We keep the results. The head takes its own, which is then committed or retried as usual.
- * 3. When a follower's turn comes, it takes its result. If it has none, it becomes the head of a new call.
+ * 1. The first message, the *head*, calls `handleBatch` for itself and for others, its *followers*. On a FIFO queue
+ *    these are the later messages of its group (`GroupBatch`). On a standard queue they are the rest of the batch
+ *    (`createStandardCall`).
+ * 2. We keep the results. Each message takes its own when its turn comes, and is then committed or retried as usual.
+ * 3. A message has no result if it was left out, if its result was dropped, or if the returned list ends before it. It
+ *    then makes a new call: on a FIFO queue as the new head, and on a standard queue alone.
  *
- * | If                                    | Then                                                                   |
- * |---------------------------------------|------------------------------------------------------------------------|
- * | a message was received before         | it gets a call of its own, and no earlier call goes past it            |
- * | a follower can't be parsed            | the call ends before it                                                |
- * | a follower is a duplicate or ignored  | the call leaves it out                                                 |
- * | a call for several messages throws    | nobody is blamed, and the head and each later message are called alone |
- * | that error has a `retryAfter`         | the head waits that long instead, and its group behind it              |
- * | a message's result takes no effect    | the later results are dropped, because they may build on it            |
+ * | If a message                      | On a FIFO queue                    | On a standard queue                     |
+ * |-----------------------------------|------------------------------------|-----------------------------------------|
+ * | was received before               | the call has only those before it  | it is left out                          |
+ * | can't be parsed                   | the call has only those before it  | it is left out                          |
+ * | is a duplicate or ignored         | it is left out                     | it is left out                          |
+ * | repeats an inbox id of the call   | it is left out                     | it returns to the queue for a second    |
+ * | fails, is delayed or can't commit | the later results are dropped      | the other results count                 |
  *
- * A result takes no effect if it fails or delays its message, or if its commit finds a duplicate.
+ * A message that was received before always runs alone. Later results are dropped because they may build on the failed
+ * one. If that becomes a dead letter, the rest of its group shares a new call. Otherwise they return to the queue too.
  *
- * On a standard queue, each message is a group by itself. There, one call for the whole batch (shared-call.ts) gives
- * each group its result beforehand. A message that gets none from it calls `handleBatch` alone, as a head. If two have
- * the same inbox id, the second returns to the queue for a second.
+ * If a call for several messages fails as a whole, none of them loses an attempt, on either kind of queue:
+ *
+ * - If it throws, we don't know who is at fault. So each message is called alone, still in this invocation.
+ * - If its error has a `retryAfter`, they all return to the queue instead. Each waits that long, or behind its head.
+ * - If its time runs out, they all return to the queue. They have then been received before, so each runs alone.
+ *
+ * An error or a timeout of a message that runs alone counts as it would with `handle`. No call starts after the
+ * deadline, but the results of one that has ended in time are all still committed.
  */
 
 import type { SQSRecord } from 'aws-lambda';
@@ -83,7 +91,8 @@ export function createBatchProcessor(
   const processOne = createProcessor({
     ...invocation.handler,
     async parse(message, context) {
-      // This does nothing for a message of a FIFO queue.
+      // On a standard queue, `handleBatch` runs here already. Each message is a group by itself, which keeps its
+      // result. For a message of a FIFO queue, `join` does nothing.
       const handled = await standardCall.join(message, context);
       if (handled) getGroup(message).results.set(message.record, handled);
       return getGroup(message).parse(message);
@@ -279,8 +288,8 @@ function handleFailedCall(
 }
 
 /**
- * A redelivered message runs alone, so that a timeout or a crash is counted against the message that caused it. So does
- * one whose body a middleware has parsed, because sqs-handler.ts refuses it.
+ * A redelivered message runs alone, so that a timeout or a crash is counted against the message that caused it. A body
+ * that a middleware has parsed stays out of the call too, because sqs-handler.ts will refuse it.
  */
 const canShare = (message: Message<string>): boolean =>
   readReceiveCount(message.record) === 1 && typeof message.body === 'string';
