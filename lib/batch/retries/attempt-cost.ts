@@ -20,10 +20,11 @@
  * - `give-up` ends the work, whatever attempts it has left.
  * - With `n/a`, the later rows decide.
  *
- * We *stop* a run, for example, if no time is left to call `handleBatch`. `maxUnavailable` is 24 hours by default.
+ * We *stop* a run, for example, if no time is left to call `handleBatch`. A system is *down* if it answers 503, for
+ * example, or drops the connection. `maxUnavailable` is 24 hours by default.
  *
- * The *time is up* once the signal has fired, whatever the code then throws, because libraries turn the signal into
- * errors of their own. For a job, it is also up if the next step would probably not fit into the time that is left.
+ * The *time is up* once the signal has fired, even if the code then throws another error, as libraries do at a signal.
+ * For a job, it is also up if the next step would probably not fit into the time that is left.
  * A job has made *progress* if this attempt has saved a step, started children or slept. A start is *late* if other
  * messages had used a tenth of the invocation's time, or if the message shares a call of `handleBatch`.
  *
