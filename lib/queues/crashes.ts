@@ -6,6 +6,9 @@ import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { emitMessageOutcome } from '../batch/telemetry.ts';
 import { type Failure, fatal } from '../core/failures/failure.ts';
+import { getRemainingTime } from '../core/invocation/handler-context.ts';
+import { visibilityTimeoutFactor } from '../core/resources/queue-limits.ts';
+import { addDuration, multiply, zero } from '../core/time.ts';
 import {
   buildFailing,
   type Failing,
@@ -59,17 +62,25 @@ export async function recordStart(delivery: Delivery, row: FailureRow): Promise<
   return { kind: 'run', isRecorded: true };
 }
 
-/**
- * Reports the crash of the previous run, and returns what operators should see of it. The run that begins now is the
- * next attempt. A message that blocks its group is shown already.
- */
-function reportCrash(delivery: Delivery, row: FailureRow): Failing | undefined {
+/** Reports the crash of the previous run, and returns what operators should see if the run that begins crashes too. */
+function reportCrash(delivery: Delivery, row: FailureRow): Failing {
+  const { backend, context, message } = delivery;
   const { failures, crashes, startedIn, failing } = row;
   const attempt = failures + crashes;
   const outcome = { kind: 'failed', failure: crashFailure(crashes), attempt } as const;
-  emitMessageOutcome(delivery.backend, delivery.message, outcome);
-  if (failing?.blocksGroup) return undefined;
-  return buildFailing({ ...delivery, failedIn: startedIn }, row, outcome);
+  emitMessageOutcome(backend, message, outcome);
+  // After a crash on Lambda, SQS hides the message for its visibility timeout, which we estimate from the time left. A
+  // container's lease ends within minutes, so there we call the next attempt due now.
+  const timeLeft = context.worker ? zero : (getRemainingTime(context.lambdaContext) ?? zero);
+  const visibility = multiply(timeLeft, visibilityTimeoutFactor);
+  const next = buildFailing({ ...delivery, failedIn: startedIn }, row, {
+    ...outcome,
+    delay: visibility,
+  });
+  const { nextAttemptAt, receiptHandles } = next;
+  // The crash of a message that blocks its group was saved when it gave up, so only its times change.
+  const shown = failing?.blocksGroup ? { ...failing, nextAttemptAt, receiptHandles } : next;
+  return { ...shown, runsUntil: addDuration(backend.clock.now(), timeLeft) };
 }
 
 function isLastAttempt({ context, message, retry }: Delivery, attempt: number): boolean {

@@ -10,6 +10,7 @@ import { days, elapsed, type Instant, seconds } from '../../../core/time.ts';
 import { checkReason } from '../../../jobs/client/operator-actions.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import {
+  type Failing,
   failureRowKey,
   listFailurePartitions,
   parseFailureRow,
@@ -59,10 +60,12 @@ export async function readFailingMessages(
   hasMessages = false,
 ): Promise<Section<readonly FailingMessageView[]>> {
   return mapSection(await readSection(() => readMessages(source, queue)), (messages) =>
-    messages.map(({ receiptHandles: _handles, stack: _stack, failure, ...view }) => ({
-      ...view,
-      message: hasMessages ? shortenMessage(failure, view.error) : undefined,
-    })),
+    messages.map(
+      ({ receiptHandles: _handles, runsUntil: _end, stack: _stack, failure, ...view }) => ({
+        ...view,
+        message: hasMessages ? shortenMessage(failure, view.error) : undefined,
+      }),
+    ),
   );
 }
 
@@ -228,15 +231,21 @@ async function saveSkip(
 async function bringAttemptForward(
   source: Source,
   queue: CatalogQueue,
-  { nextAttemptAt, receiptHandles }: { nextAttemptAt: Instant; receiptHandles: readonly string[] },
+  message: Pick<Failing, 'nextAttemptAt' | 'runsUntil' | 'receiptHandles'>,
 ): Promise<string> {
   const { reading } = await readView(source, queue);
-  const remaining = elapsed(source.backend.clock.now(), nextAttemptAt);
+  const now = source.backend.clock.now();
+  const { nextAttemptAt, runsUntil = now, receiptHandles } = message;
+  const remaining = elapsed(now, nextAttemptAt);
   const isDue = remaining < safetyMargin;
-  const isVisible = !isDue && (await source.queues.makeVisible(queue.address, receiptHandles));
+  const mayBeRunning = now < runsUntil;
+  const isVisible =
+    !isDue && !mayBeRunning && (await source.queues.makeVisible(queue.address, receiptHandles));
   if (reading.kind === 'read' && reading.value === 'paused') return 'after you resume its queue';
   if (isDue) return 'at its next attempt, which is about to begin or has begun';
-  return isVisible
-    ? 'now'
-    : `at its next attempt in ${formatAge(remaining)}, because SQS did not let it come sooner`;
+  if (isVisible) return 'now';
+  const reason = mayBeRunning
+    ? `an attempt may still be running. To bring it forward, repeat this in ${formatAge(elapsed(now, runsUntil))}`
+    : 'SQS did not let it come sooner';
+  return `at its next attempt in ${formatAge(remaining)}, because ${reason}`;
 }
