@@ -6,6 +6,7 @@ import {
   defineQueue,
   type HandlerContext,
   hours,
+  minutes,
   seconds,
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
@@ -154,7 +155,82 @@ describe('a failing message', () => {
   });
 });
 
+describe('a message that crashes a function with a long timeout', () => {
+  /** SQS hides the message for 90 minutes after each crash. Returns when the fourth run has just crashed. */
+  async function crashFourTimes(settings: { poison?: 'block'; retry?: { maxAttempts: 2 } } = {}) {
+    const crashes = { count: 0 };
+    const handle = () => {
+      crashes.count += 1;
+      return crashWorker();
+    };
+    const scans = defineQueue({
+      ...settings,
+      name: 'scans',
+      schema: v.string(),
+      timeout: minutes(15),
+      handle,
+    });
+    const { local, source } = startLocalSource({ queues: [scans] });
+    onTestFinished(async () => local[Symbol.asyncDispose]());
+    await local.queue('scans.fifo').send('scan', { group: 'p-9' });
+    while (crashes.count < 4) await local.clock.advance(minutes(1));
+    return { local, source, crashes, lanekeeper: createCli(source) };
+  }
+
+  it('needs attention until SQS delivers it again, and says when that is', async () => {
+    const { local, lanekeeper } = await crashFourTimes();
+    await local.clock.advance(minutes(45));
+
+    expect((await lanekeeper('status')).stdout).toContain('1 message of scans has been failing');
+    expect((await lanekeeper('groups show scans p-9')).stdout).toMatch(
+      /next attempt is in 4\d min/,
+    );
+  });
+
+  it('needs attention all the time while it blocks its group', async () => {
+    const { local, lanekeeper } = await crashFourTimes({
+      poison: 'block',
+      retry: { maxAttempts: 2 },
+    });
+    await local.clock.advance(minutes(95));
+
+    for (let look = 0; look < 24; look++) {
+      await local.clock.advance(minutes(10));
+      expect((await lanekeeper('status')).stdout).toContain('Group p-9 of scans has been blocked');
+    }
+  });
+
+  it('is retried at once, but not while its last attempt may still be running', async () => {
+    const { local, crashes, lanekeeper } = await crashFourTimes();
+
+    const early = await lanekeeper('groups retry scans p-9');
+    await local.clock.advance(minutes(16));
+    const countBefore = crashes.count;
+    const later = await lanekeeper('groups retry scans p-9');
+    await local.clock.advance(seconds(10));
+
+    expect(early.stdout).toContain('because an attempt may still be running');
+    expect(later.stdout).toContain('runs again now');
+    expect([countBefore, crashes.count]).toEqual([4, 5]);
+  });
+});
+
 describe('a dead letter', () => {
+  it('is listed with the first line of its error, and shows the rest only for --id', async () => {
+    const { local, source, send, lanekeeper } = await startParcels();
+    await send('scans');
+    await local.clock.advance(hours(1));
+    const [letter] = (await listDeadLetters(source, 'scans')).value;
+
+    const list = await lanekeeper('dead-letters list scans');
+    const json = await lanekeeper('dead-letters list scans --json');
+    const one = await lanekeeper(`dead-letters list scans --id ${letter?.id}`);
+
+    expect(list.stdout).toContain('has no street');
+    expect(list.stdout + json.stdout).not.toContain('no city');
+    expect(one.stdout).toContain('no city');
+  });
+
   it.each([
     ['TypeError', readAddress],
     ['UND_ERR_SOCKET', dropConnection],
