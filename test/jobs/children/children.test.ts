@@ -188,6 +188,22 @@ describe('a parent', () => {
     expect(await describeJob(local, grouped, 'ada-1')).toBe('cancelled');
   });
 
+  it("calls a child's error by the name that its list and --error use", async () => {
+    const buggy = defineJob({
+      name: 'buggy',
+      input: task,
+      retry: { maxAttempts: 1 },
+      run: () => Promise.reject(new RangeError('too long')),
+    });
+    const input = { customer: 'ada', n: 1 };
+    const parent = defineParent((job) => job.call('call', buggy, { input }), { uses: [buggy] });
+    await using local = await runParent(parent, buggy);
+
+    expect(await local.getParent()).toMatchObject({
+      failure: { message: expect.stringContaining('failed with RangeError.') },
+    });
+  });
+
   it('fails with its child, and goes on once both have been retried', async () => {
     const requests = [request('ada', 1), request('broken', 2)];
     const parent = defineParent(async (job) => (await job.all('all', double, requests)).succeeded);
