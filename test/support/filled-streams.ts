@@ -65,7 +65,21 @@ export const waysToFill = {
     await zip.finalize();
     return file;
   },
+
+  async 'archiver, with a listener that throws'(upload, rows) {
+    const zip = new ZipArchive({ store: true }).append(Readable.from(rows), { name: 'rows.csv' });
+    zip.on('error', rethrow);
+    const [file] = await Promise.all([upload(zip), zip.finalize()]);
+    return file;
+  },
+
+  'a readable stream, with a listener that throws': (upload, rows) =>
+    upload(Readable.from(rows).on('error', rethrow)),
 } satisfies Record<string, FillStream>;
+
+function rethrow(error: Error): never {
+  throw error;
+}
 
 export async function* createRows(count: number, bytes: number): AsyncGenerator<Uint8Array> {
   for (let row = 0; row < count; row++) yield new Uint8Array(bytes);
