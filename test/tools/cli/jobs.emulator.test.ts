@@ -180,7 +180,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
       generation: 2,
       failures: 0,
     });
-    expect(refusal.stdout).toContain('Only a failed job that still has its input can be retried');
+    expect(refusal.stdout).toContain('The job has already succeeded.');
   });
 
   it('erases a job that has ended, and deletes leftovers when it runs again', async () => {

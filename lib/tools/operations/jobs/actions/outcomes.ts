@@ -41,6 +41,7 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): ActionOutcome {
   const { status } = job;
   if (kind === 'changed') return createOutcome('done', 'The job runs again.');
   if (kind === 'woken') return createOutcome('done', 'The job no longer waits for its time.');
+  if (status === 'succeeded') return createOutcome('refused', 'The job has already succeeded.');
   if (kind === 'finished')
     return createOutcome(
       'refused',
