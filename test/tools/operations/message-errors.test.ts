@@ -111,6 +111,7 @@ describe('a failing message', () => {
     const { stdout } = await lanekeeper('groups show scans p-1');
 
     expect(stdout).toContain('Group p-1 of scans has no known failure.\n');
+    expect(stdout).toContain('or be among its dead letters');
   });
 
   it("keeps its error's text to itself until an operator asks for it", async () => {

@@ -89,7 +89,7 @@ describe('lanekeeper status without alarms', () => {
     const { code, stdout } = await createCli(source)('status');
 
     expect(stdout.split('\n', 2)).toEqual([
-      'No problems are recorded',
+      'No recorded failure needs attention',
       expect.stringMatching(line),
     ]);
     expect(code).toBe(0);
