@@ -73,6 +73,15 @@ export const waysToFill = {
     return file;
   },
 
+  async 'write and once, behind a listener that throws'(upload, rows) {
+    const pass = new PassThrough().on('error', rethrow);
+    const file = upload(pass);
+    file.catch(() => {});
+    for await (const row of rows) if (!pass.write(row)) await once(pass, 'drain');
+    pass.end();
+    return file;
+  },
+
   'a readable stream, with a listener that throws': (upload, rows) =>
     upload(Readable.from(rows).on('error', rethrow)),
 } satisfies Record<string, FillStream>;
