@@ -70,7 +70,7 @@ function reportCrash(delivery: Delivery, row: FailureRow): Failing {
   const outcome = { kind: 'failed', failure: crashFailure(crashes), attempt } as const;
   emitMessageOutcome(backend, message, outcome);
   // After a crash on Lambda, SQS hides the message for its visibility timeout, which we estimate from the time left. A
-  // container's lease ends within minutes, so there we call the next attempt due now.
+  // container's lease ends within minutes, so there the next attempt counts as due now.
   const timeLeft = context.worker ? zero : (getRemainingTime(context.lambdaContext) ?? zero);
   const visibility = multiply(timeLeft, visibilityTimeoutFactor);
   const next = buildFailing({ ...delivery, failedIn: startedIn }, row, {
@@ -78,7 +78,7 @@ function reportCrash(delivery: Delivery, row: FailureRow): Failing {
     delay: visibility,
   });
   const { nextAttemptAt, receiptHandles } = next;
-  // The crash of a message that blocks its group was saved when it gave up, so only its times change.
+  // The crash of a message that blocks its group was saved when it gave up, so it isn't counted again.
   const shown = failing?.blocksGroup ? { ...failing, nextAttemptAt, receiptHandles } : next;
   return { ...shown, runsUntil: addDuration(backend.clock.now(), timeLeft) };
 }

@@ -160,7 +160,8 @@ describe('a message that crashes a function with a long timeout', () => {
   /** SQS hides the message for 90 minutes after each crash. Returns when the fourth run has just crashed. */
   async function crashFourTimes(settings: { poison?: 'block'; retry?: { maxAttempts: 2 } } = {}) {
     const crashes = { count: 0 };
-    const handle = () => {
+    const handle = ({ body }: { body: string }) => {
+      if (body === 'address') return readAddress();
       crashes.count += 1;
       return crashWorker();
     };
@@ -171,11 +172,11 @@ describe('a message that crashes a function with a long timeout', () => {
       timeout: minutes(15),
       handle,
     });
-    const { local, source } = startLocalSource({ queues: [scans] });
+    const { local, source, dev } = startLocalSource({ queues: [scans] });
     onTestFinished(async () => local[Symbol.asyncDispose]());
     await local.queue('scans.fifo').send('scan', { group: 'p-9' });
     while (crashes.count < 4) await local.clock.advance(minutes(1));
-    return { local, source, crashes, lanekeeper: createCli(source) };
+    return { local, dev, crashes, lanekeeper: createCli(source) };
   }
 
   it('needs attention until SQS delivers it again, and says when that is', async () => {
@@ -199,6 +200,18 @@ describe('a message that crashes a function with a long timeout', () => {
       await local.clock.advance(minutes(10));
       expect((await lanekeeper('status')).stdout).toContain('Group p-9 of scans has been blocked');
     }
+  });
+
+  it('does not hide the next failure of its group after it was purged', async () => {
+    const { local, dev, lanekeeper } = await crashFourTimes();
+    for (const queue of dev.memory.listQueues())
+      for (const { id } of queue.messages()) queue.remove(id);
+    await local.clock.advance(minutes(1));
+
+    await local.queue('scans.fifo').send('address', { group: 'p-9' });
+    await local.clock.advance(seconds(1));
+
+    expect((await lanekeeper('groups show scans p-9')).stdout).toContain('with "TypeError"');
   });
 
   it('is retried at once, but not while its last attempt may still be running', async () => {

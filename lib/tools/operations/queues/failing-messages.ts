@@ -113,7 +113,7 @@ export async function readMessageError(
 
 /**
  * A group can have two rows: SQS moves a failing message to the dead-letter queue, its row stays, and then the next
- * message fails. Only that one still gets attempts, so the row whose next attempt is latest counts.
+ * message fails. Only that one still gets attempts, so the row that began to fail last counts.
  */
 export function findFirstOfGroup<Message extends FailingMessageView>(
   messages: readonly Message[],
@@ -121,7 +121,7 @@ export function findFirstOfGroup<Message extends FailingMessageView>(
 ) {
   return messages
     .filter(({ group }) => group === key || group === toMessageGroupId(key))
-    .sort((a, b) => b.nextAttemptAt - a.nextAttemptAt)[0];
+    .sort((a, b) => b.since - a.since)[0];
 }
 
 /**
@@ -227,7 +227,7 @@ async function saveSkip(
   return (await tryCommit(backend, [write])).kind === 'committed';
 }
 
-/** Makes the message and those behind it visible, and says when SQS delivers it. */
+/** Makes the message and those behind it visible, unless it may be running, and says when SQS delivers it. */
 async function bringAttemptForward(
   source: Source,
   queue: CatalogQueue,
@@ -245,7 +245,7 @@ async function bringAttemptForward(
   if (isDue) return 'at its next attempt, which is about to begin or has begun';
   if (isVisible) return 'now';
   const reason = mayBeRunning
-    ? `an attempt may still be running. To bring it forward, repeat this in ${formatAge(elapsed(now, runsUntil))}`
+    ? `an attempt may still be running. To bring it forward, repeat this in about ${formatAge(elapsed(now, runsUntil))}`
     : 'SQS did not let it come sooner';
   return `at its next attempt in ${formatAge(remaining)}, because ${reason}`;
 }
