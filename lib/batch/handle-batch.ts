@@ -18,7 +18,8 @@
  * | fails, is delayed or can't commit | the later results are dropped      | the other results count                 |
  *
  * A message that was received before always runs alone. Later results are dropped because they may build on the failed
- * one. If that becomes a dead letter, the rest of its group shares a new call. Otherwise they return to the queue too.
+ * message. If it becomes a dead letter, the rest of its group shares a new call. If it returns to the queue, the rest
+ * returns with it.
  *
  * If a call for several messages fails as a whole, none of them loses an attempt, on either kind of queue:
  *
