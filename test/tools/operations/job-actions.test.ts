@@ -149,6 +149,19 @@ describe('an action on a job', () => {
     expect(effects.map(toWords)).toContain('It goes to the end of the group ada.');
   });
 
+  it('refuses to retry a cancelled job, and advises a new key', async () => {
+    const { source, submit, see } = startProject();
+    await submit('a', 'sleep');
+    await applyJobAction(source, { kind: 'cancel', job: await see('a') });
+
+    const { kind, message } = await applyJobAction(source, { kind: 'retry', job: await see('a') });
+
+    expect([kind, toWords(message)]).toEqual([
+      'refused',
+      'Only a failed job that still has its input can be retried. Submit it with a new key.',
+    ]);
+  });
+
   it('asks for the name of a deployment before force, and skips no wait there', async () => {
     const { source, submit, see, read } = startProject();
     await submit('a', 'work');
