@@ -6,8 +6,8 @@
  *    these are the later messages of its group (`GroupBatch`). On a standard queue they are the rest of the batch
  *    (`createStandardCall`).
  * 2. We keep the results. Each message takes its own when its turn comes, and is then committed or retried as usual.
- * 3. A message has no result if it was left out, if its result was dropped, or if the returned list ends before it. It
- *    then makes a new call: on a FIFO queue as the new head, and on a standard queue alone.
+ * 3. A message has no result if it was left out, if its result was dropped, or if the returned list ends before it. If
+ *    it still has to run, it makes a new call: on a FIFO queue as the new head, and on a standard queue alone.
  *
  * | If a message                      | On a FIFO queue                    | On a standard queue                     |
  * |-----------------------------------|------------------------------------|-----------------------------------------|

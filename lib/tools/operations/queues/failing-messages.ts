@@ -238,6 +238,10 @@ async function bringAttemptForward(
   const { nextAttemptAt, runsUntil = now, receiptHandles } = message;
   const remaining = elapsed(now, nextAttemptAt);
   const isDue = remaining < safetyMargin;
+  // A message that has crashed stays hidden while it may be running. Otherwise:
+  // 1. Worker A starts its next attempt, and saves when it would return after another crash.
+  // 2. An operator retries it, and SQS delivers it to worker B.
+  // 3. B finishes it and goes on with its group, while A is still running it.
   const mayBeRunning = now < runsUntil;
   const isVisible =
     !isDue && !mayBeRunning && (await source.queues.makeVisible(queue.address, receiptHandles));
