@@ -1,5 +1,5 @@
 import { fatal } from '../core/failures/failure.ts';
-import { ensureScopeOpen, type InvocationScope } from '../core/invocation/invocation-scope.ts';
+import { ensureScopeOpen, type InvocationScope } from '../core/ports/invocation-scope.ts';
 import { toFields } from '../core/values/fields.ts';
 import { HttpHandler } from './http-handler.ts';
 import { RequestPool } from './request-pool.ts';

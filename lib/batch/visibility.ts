@@ -1,7 +1,7 @@
 import { type Failure, transient } from '../core/failures/failure.ts';
-import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import type { WorkerLink } from '../core/invocation/worker-link.ts';
 import type { Backend } from '../core/ports/backend.ts';
+import type { InvocationScope } from '../core/ports/invocation-scope.ts';
 import type { Visibility, VisibilityChange } from '../core/ports/visibility.ts';
 import { durations } from '../core/resources/resources.ts';
 import { add, type Duration, min, zero } from '../core/time.ts';

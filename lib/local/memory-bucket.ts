@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { fatal } from '../core/failures/failure.ts';
-import { ensureScopeOpen, type InvocationScope } from '../core/invocation/invocation-scope.ts';
 import type {
   Bucket,
   CreateResult,
@@ -9,6 +8,7 @@ import type {
 } from '../core/ports/bucket.ts';
 import { checkContentType, checkExpiresIn, isOwnUpload } from '../core/ports/bucket.ts';
 import type { Clock } from '../core/ports/clock.ts';
+import { ensureScopeOpen, type InvocationScope } from '../core/ports/invocation-scope.ts';
 import { addDuration, type Duration, formatIsoTime } from '../core/time.ts';
 import { compareUtf8 } from '../core/values/compare-utf8.ts';
 

@@ -2,8 +2,8 @@
 import { assertNever } from '../core/assert-never.ts';
 import { type Failure, fatal, isFailure } from '../core/failures/failure.ts';
 import { checkKeyText, toMessageGroupId } from '../core/ids.ts';
-import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import type { Backend } from '../core/ports/backend.ts';
+import type { InvocationScope } from '../core/ports/invocation-scope.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { changeJob, checkReason } from '../jobs/client/operator-actions.ts';
 import { getDefinition } from '../jobs/definition/job-definition.ts';

@@ -4,9 +4,9 @@ import { classifyError } from '../core/failures/classify-error.ts';
 import { settingFailure, unavailable } from '../core/failures/failure.ts';
 import { traceInvocation } from '../core/invocation/handler.ts';
 import { getRemainingTime } from '../core/invocation/handler-context.ts';
-import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import { findWorkerLink } from '../core/invocation/worker-link.ts';
 import type { Backend } from '../core/ports/backend.ts';
+import type { InvocationScope } from '../core/ports/invocation-scope.ts';
 import { emulatorAccount, targets } from '../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import {

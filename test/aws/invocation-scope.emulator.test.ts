@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
-import type { InvocationScope } from '../../lib/core/invocation/invocation-scope.ts';
+import type { InvocationScope } from '../../lib/core/ports/invocation-scope.ts';
 import type { StoreWrite } from '../../lib/core/ports/store.ts';
 import type { Backend } from '../../lib/index.ts';
 import { mebibytes } from './support/fixtures.ts';

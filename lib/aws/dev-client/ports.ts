@@ -1,7 +1,7 @@
-import { ensureScopeOpen } from '../../core/invocation/invocation-scope.ts';
 import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
 import type { Bucket } from '../../core/ports/bucket.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
+import { ensureScopeOpen } from '../../core/ports/invocation-scope.ts';
 import type { QueueAdmin } from '../../core/ports/queue-admin.ts';
 import type { Receiver } from '../../core/ports/receiver.ts';
 import { checkSendRequest, type Sender, type SendResult } from '../../core/ports/sender.ts';

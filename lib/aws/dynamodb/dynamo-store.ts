@@ -11,10 +11,10 @@ import {
   UpdateItemCommand,
 } from '@aws-sdk/client-dynamodb';
 import { fatal, isFailure, unavailable } from '../../core/failures/failure.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
 import type { Random } from '../../core/ports/clock.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import {
   type CommitResult,
   contentionFailure,

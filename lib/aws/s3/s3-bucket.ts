@@ -1,7 +1,6 @@
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
 import { fatal } from '../../core/failures/failure.ts';
 import { markAsOwn } from '../../core/failures/own-errors.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type {
   Bucket,
   CreateResult,
@@ -9,6 +8,7 @@ import type {
   StoredObjectInfo,
 } from '../../core/ports/bucket.ts';
 import { checkContentType, checkExpiresIn, isOwnUpload } from '../../core/ports/bucket.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { Duration } from '../../core/time.ts';
 import { bindToInvocation, type ClientConfig, withPool } from '../clients.ts';
 import { getErrorName, markErrorsAsOwn } from '../errors.ts';

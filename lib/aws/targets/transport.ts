@@ -4,7 +4,7 @@ import type {
   SendMessageRequest,
 } from '@aws-sdk/client-sqs';
 import { isError } from '../../core/failures/failure-text.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import {
   type MessageAttributes,
   type OutgoingMessage,

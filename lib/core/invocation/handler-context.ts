@@ -2,6 +2,7 @@ import type { Context } from 'aws-lambda';
 import type { TraceContext } from '../cloud-event.ts';
 import { type Failure, transient } from '../failures/failure.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { InvocationScope } from '../ports/invocation-scope.ts';
 import { durations } from '../resources/resources.ts';
 import {
   addDuration,
@@ -12,7 +13,6 @@ import {
   milliseconds,
   min,
 } from '../time.ts';
-import type { InvocationScope } from './invocation-scope.ts';
 import { OwnRequests } from './own-requests.ts';
 import { findWorkerLink, type WorkerLink } from './worker-link.ts';
 

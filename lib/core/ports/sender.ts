@@ -1,8 +1,8 @@
 import { fatal } from '../failures/failure.ts';
 import type { GroupId } from '../ids.ts';
-import type { InvocationScope } from '../invocation/invocation-scope.ts';
 import { type Duration, minutes } from '../time.ts';
 import { countBytes } from '../values/json.ts';
+import type { InvocationScope } from './invocation-scope.ts';
 
 /** Sends messages to SQS, SNS or EventBridge. A `target` is a logical name such as `events`, or a queue's ARN. */
 export interface Sender {

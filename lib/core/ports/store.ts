@@ -1,10 +1,10 @@
 import { type Failure, isFailure } from '../failures/failure.ts';
 import { ownOutage } from '../failures/own-errors.ts';
-import type { InvocationScope } from '../invocation/invocation-scope.ts';
 import { type Duration, milliseconds, multiply } from '../time.ts';
 import type { RowScalar, RowSet, RowValue } from '../values/dynamodb-json.ts';
 import type { Jsonable } from '../values/values.ts';
 import type { Random } from './clock.ts';
+import type { InvocationScope } from './invocation-scope.ts';
 import type { KeyValue, PrimaryKey } from './table.ts';
 
 /**

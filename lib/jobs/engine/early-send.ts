@@ -1,7 +1,7 @@
 import { isFailure } from '../../core/failures/failure.ts';
 import { redactMessage } from '../../core/failures/failure-text.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, milliseconds, minutes } from '../../core/time.ts';

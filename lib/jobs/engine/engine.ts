@@ -1,8 +1,8 @@
 import { ownOutage } from '../../core/failures/own-errors.ts';
 import type { JobId } from '../../core/ids.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
 import { commitWithRetry, tryCommit } from '../../core/ports/commit.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { SendResult } from '../../core/ports/sender.ts';
 import type { StoreWrite } from '../../core/ports/store.ts';
 import { targets } from '../../core/resources/resources.ts';

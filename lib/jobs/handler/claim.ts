@@ -1,6 +1,6 @@
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { commitWithRetry } from '../../core/ports/commit.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { CommitResult, Row, StoreWrite } from '../../core/ports/store.ts';
 import { absentOrAtMost } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';

@@ -1,5 +1,5 @@
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, seconds } from '../../core/time.ts';

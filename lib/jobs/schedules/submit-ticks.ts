@@ -6,10 +6,10 @@
 import type { Context } from 'aws-lambda';
 import { isFailure } from '../../core/failures/failure.ts';
 import { isNearDeadline } from '../../core/invocation/handler-context.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { sleepUntil } from '../../core/ports/clock.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { durations, tables } from '../../core/resources/resources.ts';
 import type { TelemetryEvents } from '../../core/telemetry/telemetry-event.ts';

@@ -1,11 +1,11 @@
 import { queueNameFromArn } from '../../batch/sqs-messages.ts';
 import { fatal } from '../../core/failures/failure.ts';
 import { markAsOwn } from '../../core/failures/own-errors.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import { onAbort } from '../../core/invocation/on-abort.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Bucket, CreateResult } from '../../core/ports/bucket.ts';
 import type { Clock, Random } from '../../core/ports/clock.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { EntryResult, Receiver } from '../../core/ports/receiver.ts';
 import type { Sender } from '../../core/ports/sender.ts';
 import {

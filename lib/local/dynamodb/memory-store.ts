@@ -1,6 +1,6 @@
 import { fatal, unavailable } from '../../core/failures/failure.ts';
-import { ensureScopeOpen, type InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
+import { ensureScopeOpen, type InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { CommitResult, Row, RowQuery, Store, StoreWrite } from '../../core/ports/store.ts';
 import {
   checkKey,

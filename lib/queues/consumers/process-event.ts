@@ -5,7 +5,7 @@ import type { Message } from '../../batch/sqs-messages.ts';
 import { type Envelope, isReplayForOthers } from '../../core/cloud-event.ts';
 import { classifyError } from '../../core/failures/classify-error.ts';
 import { isFailure } from '../../core/failures/failure.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { JobEvent } from '../../jobs/definition/job-event.ts';
 import type { Permissions } from '../../jobs/tables/uses.ts';
 import type { DeliveryPolicy } from '../options.ts';

@@ -2,8 +2,8 @@
 
 import type { Envelope } from '../../core/cloud-event.ts';
 import { type Failure, fatal, settingFailure } from '../../core/failures/failure.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import {
   findKeyMismatch,
   isBuiltInTable,

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { InvocationScope } from '../../../lib/core/invocation/invocation-scope.ts';
+import type { InvocationScope } from '../../../lib/core/ports/invocation-scope.ts';
 import type { Sender } from '../../../lib/core/ports/sender.ts';
 import { milliseconds } from '../../../lib/core/time.ts';
 import { createJobs, defineJob, hours, minutes } from '../../../lib/index.ts';
