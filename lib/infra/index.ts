@@ -5,7 +5,7 @@
 
 export type { MetricName } from '../core/telemetry/metric-names.ts';
 export type { ILanekeeper } from './access/callers.ts';
-export type { FunctionOptions } from './lambda/function-options.ts';
+export type { FunctionOptions } from './function-options.ts';
 export { Lanekeeper } from './lanekeeper.ts';
 export type { LanekeeperAttributes, LanekeeperProps, QueueFunctionProps } from './props.ts';
 export { QueueFunction } from './queue-function.ts';

@@ -8,7 +8,7 @@ import type {
   aws_sns as sns,
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
-import type { FunctionOptions } from './lambda/function-options.ts';
+import type { FunctionOptions } from './function-options.ts';
 
 /** Props of the `Lanekeeper` construct. */
 export interface LanekeeperProps extends SharedProps, MonitoringProps {

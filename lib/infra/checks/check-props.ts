@@ -6,7 +6,7 @@ import { busConsumerName, environmentVariables } from '../../core/resources/reso
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import { jobDurations } from '../../jobs/constants.ts';
 import { formatWorker, type Plan, type PlannedWorker } from '../../plan/plan.ts';
-import { functionOptionNames } from '../lambda/function-options.ts';
+import { functionOptionNames } from '../function-options.ts';
 import type {
   ExistingQueueProps,
   LanekeeperAttributes,

@@ -7,7 +7,7 @@ import { durations } from '../../core/resources/resources.ts';
 import { formatDuration } from '../../core/time.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { aliasFailure, findImportedAlias } from '../access/keys.ts';
-import type { FunctionOptions } from '../lambda/function-options.ts';
+import type { FunctionOptions } from '../function-options.ts';
 import type {
   FunctionSize,
   LanekeeperProps,

@@ -1,8 +1,8 @@
 import { Annotations } from 'aws-cdk-lib';
 import { createBundler, type ImportOptions } from '../../plan/bundler.ts';
 import type { Deployment } from '../deployment.ts';
+import { type FunctionOptions, mergeOptions } from '../function-options.ts';
 import { matchesPackage } from '../lambda/bundling.ts';
-import { type FunctionOptions, mergeOptions } from '../lambda/function-options.ts';
 import { toImportOptions } from '../project.ts';
 import type { LanekeeperProps } from '../props.ts';
 

@@ -1,7 +1,7 @@
 import { Annotations, type aws_lambda as lambda, aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
 import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
 import { defineCommonJsGlobals } from '../../plan/bundler.ts';
-import type { FunctionOptions } from './function-options.ts';
+import type { FunctionOptions } from '../function-options.ts';
 
 /**
  * Fills in the defaults of the bundler. `owner` names the function in errors.

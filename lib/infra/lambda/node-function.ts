@@ -17,9 +17,9 @@ import { acknowledgeRule, acknowledgeWildcard, grantVpcAccess } from '../access/
 import { grantFormerKeys } from '../access/keys.ts';
 import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
 import { adaptBundling } from '../emulator.ts';
+import { type FunctionOptions, mergeEnvironments, mergeOptions } from '../function-options.ts';
 import type { FunctionSize, LanekeeperProps, QueueOptions, SharedProps } from '../props.ts';
 import { resolveBundling, warnOfNativePackages } from './bundling.ts';
-import { type FunctionOptions, mergeEnvironments, mergeOptions } from './function-options.ts';
 import { ensureEntryInProject } from './project-entry.ts';
 
 export const defaultTimeout: Duration = Duration.minutes(1);

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import type { FunctionOptions } from './function-options.ts';
+import type { FunctionOptions } from '../function-options.ts';
 
 const lockFiles: readonly string[] = [
   'package-lock.json',

@@ -7,11 +7,11 @@ import {
   Stack,
 } from 'aws-cdk-lib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { seconds } from '../../../lib/index.ts';
-import { QueueFunction } from '../../../lib/infra/index.ts';
-import { warnOfNativePackages } from '../../../lib/infra/lambda/bundling.ts';
-import { arn, createRole, importVpc } from '../company-stacks.ts';
-import { listPermissions } from '../permissions.ts';
+import { seconds } from '../../lib/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
+import { warnOfNativePackages } from '../../lib/infra/lambda/bundling.ts';
+import { arn, createRole, importVpc } from './company-stacks.ts';
+import { listPermissions } from './permissions.ts';
 import {
   createApp,
   createLanekeeper,
@@ -22,7 +22,7 @@ import {
   memoize,
   type TestProps,
   toTemplate,
-} from '../stacks.ts';
+} from './stacks.ts';
 
 const layerArn = arn('lambda', 'layer:telemetry:1');
 
