@@ -14,6 +14,8 @@ import { assertRules } from '../core/resources/queue-limits.ts';
 import { toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import { formatEnvironment } from '../plan/environment.ts';
+import { grantEncryption } from './access/grants.ts';
+import { resolveAlias } from './access/keys.ts';
 import {
   buildStorageEnvironment,
   type CallerResources,
@@ -21,9 +23,7 @@ import {
   grantSubmit,
   type ILanekeeper,
   listEarlyTargets,
-} from './access/callers.ts';
-import { grantEncryption } from './access/grants.ts';
-import { resolveAlias } from './access/keys.ts';
+} from './callers/callers.ts';
 import { checkLanekeeperAttributes } from './checks/check-props.ts';
 import { addRules, listLocationRules } from './checks/existing-resources.ts';
 import type { LanekeeperAttributes } from './props.ts';

@@ -4,7 +4,7 @@
  */
 
 export type { MetricName } from '../core/telemetry/metric-names.ts';
-export type { ILanekeeper } from './access/callers.ts';
+export type { ILanekeeper } from './callers/callers.ts';
 export type { FunctionOptions } from './function-options.ts';
 export { Lanekeeper } from './lanekeeper.ts';
 export type { LanekeeperAttributes, LanekeeperProps, QueueFunctionProps } from './props.ts';

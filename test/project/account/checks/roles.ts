@@ -37,7 +37,7 @@ export const roles: readonly Assumption[] = [
     id: 'caller',
     claim: '`grantSubmit` lets a function submit, read, list, notify and cancel its jobs',
     source,
-    code: 'lib/infra/access/callers.ts',
+    code: 'lib/infra/callers/callers.ts',
     method: 'Invokes a function that does so, with an input that goes to the bucket',
     async check(context) {
       await invoke(context, context.outputs.CallerFunction);

@@ -11,14 +11,14 @@ import { allowNamed, allowSends } from '../../plan/access/statements.ts';
 import type { JobDescription } from '../../plan/config/project.ts';
 import { formatEnvironment } from '../../plan/environment.ts';
 import { wakeUpTargets } from '../../plan/postgres.ts';
+import { combineGrants } from '../access/grants.ts';
+import { type FormerKeys, grantFormerKeys } from '../access/keys.ts';
+import { grantStatements } from '../access/resources.ts';
 import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
 import { maxEntries, type Settings } from '../lambda/settings.ts';
 import type { LanekeeperAttributes } from '../props.ts';
 import { findLambdaQueue } from '../queues/lambda-queue.ts';
 import { readEnvironment } from '../template-values.ts';
-import { combineGrants } from './grants.ts';
-import { type FormerKeys, grantFormerKeys } from './keys.ts';
-import { grantStatements } from './resources.ts';
 
 /** A `Lanekeeper` of this app or another, as the code that calls `createJobs` needs it. */
 export interface ILanekeeper {
