@@ -10,7 +10,6 @@ import { planFifoHandlerAlarms } from '../plan/alarms.ts';
 import { grantStatements } from './access/resources.ts';
 import { checkQueueFunctionProps } from './checks/check-props.ts';
 import { addRules, listKeyRules } from './checks/existing-resources.ts';
-import { checkQueueSenders } from './checks/queue-senders.ts';
 import { adaptToEmulator, findLogGroupName } from './emulator.ts';
 import { createAlarms, listWorkerNames } from './monitoring/alarms.ts';
 import { explainMissingAlarms, isMonitored } from './monitoring/settings.ts';
@@ -18,6 +17,7 @@ import { addResourcesOutput } from './output.ts';
 import type { QueueFunctionProps } from './props.ts';
 import { LambdaQueue } from './queues/lambda-queue.ts';
 import { resolveFifoHandlerLimits } from './queues/queue-limits.ts';
+import { checkQueueSenders } from './queues/queue-senders.ts';
 
 /**
  * Deploys a `fifoHandler`: its function, a queue with its dead-letter queue unless you pass yours, and the alarms. It

@@ -2,7 +2,7 @@ import { aws_cloudwatch as cloudwatch, Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { metricsNamespace, thresholds } from '../../core/telemetry/metric-names.ts';
 import { jobDurations } from '../../jobs/constants.ts';
-import type { Deployment } from '../deployment.ts';
+import type { Deployment } from '../deployment/deployment.ts';
 import { readAlarmName } from './alarms.ts';
 import { getConstructName } from './metrics.ts';
 

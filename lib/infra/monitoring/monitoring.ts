@@ -1,7 +1,7 @@
 import { type aws_cloudwatch as cloudwatch, RemovalPolicy } from 'aws-cdk-lib';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { planAlarms } from '../../plan/alarms.ts';
-import type { Deployment } from '../deployment.ts';
+import type { Deployment } from '../deployment/deployment.ts';
 import { chooseNestedStack, needsNestedStacks } from '../lambda/nested-stacks.ts';
 import type { LanekeeperProps } from '../props.ts';
 import type { HandlerQueue } from '../queues/handler-queue.ts';

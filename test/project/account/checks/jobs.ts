@@ -123,7 +123,7 @@ export const jobs: readonly Assumption[] = [
     claim:
       'An update of the functions loses no command, and a waiting job continues with the new code',
     source: 'CloudFormation reference of AWS::Lambda::Function, "No interruption"',
-    code: 'lib/infra/deployment.ts',
+    code: 'lib/infra/deployment/deployment.ts',
     method:
       'Runs `cdk deploy` with changed code, while one job waits and a group gets a job every second',
     phase: 'last',

@@ -6,30 +6,30 @@ import {
   type aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import type { NameMap } from '../aws/settings.ts';
+import { formatDeployedJobs } from '../../aws/deployed-jobs.ts';
+import type { NameMap } from '../../aws/settings.ts';
 import {
   environmentVariables,
   jobIndexes,
   storedNames,
   tables,
   targets,
-} from '../core/resources/resources.ts';
-import { allowIndexes, type Statement } from '../plan/access/statements.ts';
-import { formatEnvironment, listMappings } from '../plan/environment.ts';
-import type { Plan, PlannedFunction } from '../plan/plan.ts';
-import { grantStatements, type Resources } from './access/resources.ts';
-import { Addresses } from './lambda/addresses.ts';
-import { createRelay, createTimer, type Reader } from './lambda/engine.ts';
-import { addSchedule, createBuiltInFunction } from './lambda/node-function.ts';
-import { Settings } from './lambda/settings.ts';
-import type { HandlerTable, LanekeeperProps } from './props.ts';
-import { createFifoTopic, subscribe } from './queues/consumers.ts';
-import { LambdaQueue } from './queues/lambda-queue.ts';
-import { describeOutsideTargets } from './queues/postgres.ts';
-import { createWorker, type Worker } from './queues/workers.ts';
-import { createJobsTable, createMessagesTable, createResultBucket } from './storage/storage.ts';
-import { provideTable } from './storage/user-tables.ts';
+} from '../../core/resources/resources.ts';
+import { allowIndexes, type Statement } from '../../plan/access/statements.ts';
+import { formatEnvironment, listMappings } from '../../plan/environment.ts';
+import type { Plan, PlannedFunction } from '../../plan/plan.ts';
+import { grantStatements, type Resources } from '../access/resources.ts';
+import { Addresses } from '../lambda/addresses.ts';
+import { createRelay, createTimer, type Reader } from '../lambda/engine.ts';
+import { addSchedule, createBuiltInFunction } from '../lambda/node-function.ts';
+import { Settings } from '../lambda/settings.ts';
+import type { HandlerTable, LanekeeperProps } from '../props.ts';
+import { createFifoTopic, subscribe } from '../queues/consumers.ts';
+import { LambdaQueue } from '../queues/lambda-queue.ts';
+import { describeOutsideTargets } from '../queues/postgres.ts';
+import { createWorker, type Worker } from '../queues/workers.ts';
+import { createJobsTable, createMessagesTable, createResultBucket } from '../storage/storage.ts';
+import { provideTable } from '../storage/user-tables.ts';
 
 /**
  * The resources of a `Lanekeeper`. It creates those of a plan, and then gives each function its variables and

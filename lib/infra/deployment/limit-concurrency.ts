@@ -1,8 +1,8 @@
 import { Annotations } from 'aws-cdk-lib';
 import { maxConcurrency } from '../../jobs/definition/line-settings.ts';
-import type { Deployment } from '../deployment.ts';
 import { LambdaQueue } from '../queues/lambda-queue.ts';
 import type { Worker } from '../queues/workers.ts';
+import type { Deployment } from './deployment.ts';
 
 /** Warns of each limit that allows more jobs at once than the functions of its jobs can run. */
 export function warnOfUnreachableLimits({ scope, plan, workers }: Deployment): void {

@@ -1,10 +1,10 @@
 import { Annotations } from 'aws-cdk-lib';
 import { createBundler, type ImportOptions } from '../../plan/bundler.ts';
-import type { Deployment } from '../deployment.ts';
 import { type FunctionOptions, mergeOptions } from '../function-options.ts';
 import { matchesPackage } from '../lambda/bundling.ts';
 import { toImportOptions } from '../project.ts';
 import type { LanekeeperProps } from '../props.ts';
+import type { Deployment } from './deployment.ts';
 
 /**
  * Warns of each function that loads at its start a package that only other functions have in `nodeModules`.

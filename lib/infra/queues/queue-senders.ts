@@ -14,8 +14,8 @@ import {
 import type { Construct } from 'constructs';
 import type { Rule } from '../../core/resources/queue-limits.ts';
 import { resolveAlias } from '../access/keys.ts';
-import type { HandlerQueue } from '../queues/handler-queue.ts';
-import { addRules, buildQueueKeyRule, mayBeFifo } from './existing-resources.ts';
+import { addRules, buildQueueKeyRule, mayBeFifo } from '../checks/existing-resources.ts';
+import type { HandlerQueue } from './handler-queue.ts';
 
 /** Checks at synthesis that the AWS services which the app connects to a handler's queues can send to them. */
 export function checkQueueSenders(scope: Construct, { queue, deadLetters }: HandlerQueue): void {
