@@ -2,7 +2,7 @@
 
 import { RemovalPolicy, Token } from 'aws-cdk-lib';
 import { settingFailure } from '../../core/failures/failure.ts';
-import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
+import { assertRules, type Rule, rangeRule } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { formatDuration } from '../../core/time.ts';
 import { toFields } from '../../core/values/fields.ts';
@@ -15,7 +15,6 @@ import type {
   QueueOptions,
   SharedProps,
 } from '../props.ts';
-import { rangeRule } from '../queues/queue-limits.ts';
 
 /** In MiB (Lambda developer guide, "Lambda quotas"). */
 const memoryLimits = { min: 128, max: 10_240 } as const;

@@ -1,13 +1,12 @@
 import { Duration, aws_lambda as lambda, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { assertRules } from '../../core/resources/queue-limits.ts';
+import { assertRules, rangeRule } from '../../core/resources/queue-limits.ts';
 import { relayStreamFilter } from '../../core/resources/resources.ts';
 import { relayMapping, timerMapping } from '../../plan/built-ins.ts';
 import type { PlannedFunction } from '../../plan/plan.ts';
 import { planWakeUpQueue } from '../../plan/topology.ts';
 import { acknowledgeRule } from '../access/grants.ts';
 import type { LanekeeperProps } from '../props.ts';
-import { rangeRule } from '../queues/queue-limits.ts';
 import { createBuiltInFunction } from './node-function.ts';
 
 /** A built-in function and the event source mapping that invokes it. */
