@@ -1,7 +1,7 @@
 import type { Store } from '../../core/ports/store.ts';
 import type { ErrorPartition } from '../../jobs/row/errors.ts';
 import { formatCount } from '../operations/format.ts';
-import { itemsPerShard, readDue, readErrors } from '../operations/jobs/indexes.ts';
+import { itemsPerShard, readDue, readErrors } from '../operations/indexes.ts';
 import { joinSections, type Section } from '../operations/section.ts';
 
 /** Says what the jobs with these names are doing, as in `2 queued or running, 150 retrying, 1 blocked group`. */

@@ -18,7 +18,7 @@ import { type ActionOutcome, formatCommand, type Preview } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { selectJobNames } from './catalog.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
-import { itemsPerShard, readShards } from './jobs/indexes.ts';
+import { itemsPerShard, readShards } from './indexes.ts';
 import { linkJob } from './jobs/phrases.ts';
 import { cutOff, type Found, found, readSection } from './section.ts';
 import type { JobSource } from './source.ts';

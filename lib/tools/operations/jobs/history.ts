@@ -9,8 +9,8 @@ import { toFields } from '../../../core/values/fields.ts';
 import { historyKey } from '../../../jobs/engine/history.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { listRecords } from '../../../jobs/row/records.ts';
+import { queryRows } from '../indexes.ts';
 import { cutOff, readSection, type Section } from '../section.ts';
-import { queryRows } from './indexes.ts';
 import type { JobChange } from './views.ts';
 
 export interface AttemptFailure {

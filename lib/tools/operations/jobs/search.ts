@@ -4,6 +4,7 @@ import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import { createJobId } from '../../../jobs/row/job-row.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { isQueueOrConsumer, listGroupNames, listLimits } from '../catalog.ts';
+import { queryRows } from '../indexes.ts';
 import {
   describeFailingMessage,
   findFirstOfGroup,
@@ -12,7 +13,6 @@ import {
 import { found, listItems, mapSection, readSection } from '../section.ts';
 import type { JobSource, Source } from '../source.ts';
 import { say } from '../text.ts';
-import { queryRows } from './indexes.ts';
 import { isJobId } from './rows.ts';
 import { describeState } from './state.ts';
 import type { Match, SearchView } from './views.ts';

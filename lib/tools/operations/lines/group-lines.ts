@@ -5,7 +5,7 @@ import type { Instant } from '../../../core/time.ts';
 import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { findAwaitedEvent } from '../events.ts';
-import type { DueItem } from '../jobs/indexes.ts';
+import type { DueItem } from '../indexes.ts';
 import { findGroup, nameFailure } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeState } from '../jobs/state.ts';

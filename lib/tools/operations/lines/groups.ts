@@ -1,7 +1,7 @@
 import { parseJobName } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/definition/line-settings.ts';
 import { narrowCatalog } from '../catalog.ts';
-import { readDue } from '../jobs/indexes.ts';
+import { readDue } from '../indexes.ts';
 import type { Cause, GroupsView, GroupView, LineName } from '../jobs/views.ts';
 import {
   describeFailingMessage,

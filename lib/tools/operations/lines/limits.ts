@@ -1,7 +1,7 @@
 import { formatLine } from '../../../jobs/definition/line-settings.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
-import { type DueItem, readDue } from '../jobs/indexes.ts';
+import { type DueItem, readDue } from '../indexes.ts';
 import { getLineName } from '../jobs/phrases.ts';
 import type { LimitLine, LimitsQuery, LimitView } from '../jobs/views.ts';
 import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';

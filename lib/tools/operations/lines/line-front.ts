@@ -9,7 +9,7 @@ import { maxConcurrency } from '../../../jobs/definition/line-settings.ts';
 import { parseHolder, slotPrefix } from '../../../jobs/lines/line.ts';
 import { asJob, entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { queryRows } from '../jobs/indexes.ts';
+import { queryRows } from '../indexes.ts';
 import { requireJob } from '../jobs/rows.ts';
 import { summarizeJob } from '../jobs/state.ts';
 import type { LineView } from '../jobs/views.ts';

@@ -18,7 +18,7 @@ import {
 import { type ActionOutcome, formatCommand, type Preview } from '../action.ts';
 import { isQueueOrConsumer, narrowCatalog } from '../catalog.ts';
 import { formatAge, formatDistance, shortenMessage } from '../format.ts';
-import { itemsPerShard, readShards } from '../jobs/indexes.ts';
+import { itemsPerShard, readShards } from '../indexes.ts';
 import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
 import { code, say, type Text } from '../text.ts';

@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { isQueueOrConsumer } from '../../../operations/catalog.ts';
-import type { DeadLetterCount, ErrorCount } from '../../../operations/failures.ts';
+import type { DeadLetterCount } from '../../../operations/failures.ts';
 import { formatCount, formatNumber } from '../../../operations/format.ts';
+import type { ErrorCount } from '../../../operations/indexes.ts';
 import type { Section } from '../../../operations/section.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';

@@ -1,14 +1,15 @@
 // Reads the first items of the indexes of the table `jobs`. The cost is the same for a table of any size.
 
-import type { JobId } from '../../../core/ids.ts';
-import type { Row, RowQuery, Store } from '../../../core/ports/store.ts';
-import { dueIndex, errorsIndex, tables } from '../../../core/resources/resources.ts';
-import type { Instant } from '../../../core/time.ts';
-import { toFields } from '../../../core/values/fields.ts';
-import { type DuePartition, listDueKeys } from '../../../jobs/engine/due.ts';
-import { type ErrorPartition, listErrorKeys } from '../../../jobs/row/errors.ts';
-import { parseJobId } from '../../../jobs/row/job-row.ts';
-import { type Found, found, mapSection, readSection, type Section } from '../section.ts';
+import { parseErrorName } from '../../core/failures/error-ids.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Row, RowQuery, Store } from '../../core/ports/store.ts';
+import { dueIndex, errorsIndex, parseJobName, tables } from '../../core/resources/resources.ts';
+import type { Instant } from '../../core/time.ts';
+import { toFields } from '../../core/values/fields.ts';
+import { type DuePartition, listDueKeys } from '../../jobs/engine/due.ts';
+import { type ErrorPartition, listErrorKeys } from '../../jobs/row/errors.ts';
+import { parseJobId } from '../../jobs/row/job-row.ts';
+import { type Found, found, mapSection, readSection, type Section } from './section.ts';
 
 export interface DueItem {
   readonly id: JobId;
@@ -91,4 +92,47 @@ export async function queryRows(
   const rows: Row[] = [];
   for await (const row of store.query(table, query)) rows.push(row);
   return rows;
+}
+
+/** The jobs of one name that have the same error. */
+export interface ErrorCount {
+  readonly name: string;
+  /** Such as `TypeError` or `http-503`. */
+  readonly error: string;
+  /** Selects exactly these jobs in a filter. Such as `TypeError.56f223`. */
+  readonly errorId: string;
+  readonly count: number;
+  /** When the first and the last of them failed, or began to retry. */
+  readonly first: Instant;
+  readonly last: Instant;
+  readonly blockedGroups: number;
+  /** The newest job. */
+  readonly example: JobId;
+  /** The first line of that job's error. */
+  readonly message?: string | undefined;
+}
+
+/** @param items - those of each name must be in the order of their times */
+export function countByError(
+  items: readonly ErrorItem[],
+  blocked: readonly DueItem[] = [],
+): readonly ErrorCount[] {
+  const blockers = new Set(blocked.map(({ id }) => id));
+  const counts = new Map<string, ErrorCount>();
+  for (const { id, errorId, errorAt } of items) {
+    const name = parseJobName(id);
+    const key = `${name} ${errorId}`;
+    const before = counts.get(key);
+    counts.set(key, {
+      name,
+      error: parseErrorName(errorId),
+      errorId,
+      count: (before?.count ?? 0) + 1,
+      first: before?.first ?? errorAt,
+      last: errorAt,
+      blockedGroups: (before?.blockedGroups ?? 0) + Number(blockers.has(id)),
+      example: id,
+    });
+  }
+  return [...counts.values()].sort((a, b) => b.count - a.count);
 }
