@@ -9,15 +9,14 @@ import { formatCommand } from '../action.ts';
 import { type Alert, maxBlockedGroups, reportUnreadable } from '../alert.ts';
 import { formatAge, formatCount, formatDistance, formatNumber, pickVerb } from '../format.ts';
 import { countByError, type DueItem, type ErrorItem, itemsPerShard, readDue } from '../indexes.ts';
-import { blocksGroup } from '../lines/group-lines.ts';
-import { readWaiting } from '../lines/line-front.ts';
 import { found, joinSections, listItems, readSection, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { code, joinSentences, say, time } from '../text.ts';
 import { findCancelOffer, listOffersToContinue } from './actions/offers.ts';
+import { readWaiting } from './line-front.ts';
 import { findGroup, linkJob, nameFailure } from './phrases.ts';
 import { readRows } from './rows.ts';
-import { describeOutage, describeState } from './state.ts';
+import { blocksGroup, describeOutage, describeState } from './state.ts';
 
 /** The first items of each index, for the jobs with one name. */
 export interface NameIndexes {

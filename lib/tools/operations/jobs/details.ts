@@ -6,17 +6,22 @@ import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { locateLog } from '../aws/logs.ts';
 import { describeAwaitedEvent } from '../events.ts';
 import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
-import { blocksGroup } from '../lines/group-lines.ts';
-import { readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
 import { listOffers } from './actions/offers.ts';
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
+import { readHolders, readWaiting } from './line-front.ts';
 import { findLimit, linkGroup, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
-import { describeOutage, describeRemoval, describeState, summarizeJob } from './state.ts';
+import {
+  blocksGroup,
+  describeOutage,
+  describeRemoval,
+  describeState,
+  summarizeJob,
+} from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
 import { buildWaterfall, toFacts } from './waterfall.ts';
 

@@ -11,12 +11,12 @@ import { formatCommand } from '../action.ts';
 import { type Alert, reportUnreadable } from '../alert.ts';
 import { isRemoved } from '../catalog.ts';
 import type { DueItem } from '../indexes.ts';
-import { readHolders } from '../lines/line-front.ts';
 import { found, listItems, readSection } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { say } from '../text.ts';
 import type { NameIndexes } from './alerts.ts';
 import { findOpenChild } from './children.ts';
+import { readHolders } from './line-front.ts';
 
 /** Only the lines and parents that have waited longest are read. The timer checks all of them, for the alarm. */
 const maxWaits = 10;

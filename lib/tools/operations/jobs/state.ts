@@ -282,3 +282,6 @@ function describeAttempt(attempt: {
 }): Text {
   return say`${code(attempt.code)}${attempt.step !== undefined && say` in the step ${code(attempt.step)}`}`;
 }
+
+export const blocksGroup = ({ status, turn }: JobRow): boolean =>
+  status === 'failed' && turn !== undefined;

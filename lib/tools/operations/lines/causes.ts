@@ -6,14 +6,14 @@ import { describeAwaitedEvent, findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
 import { findOpenChild } from '../jobs/children.ts';
+import { type LineFront, readHolders } from '../jobs/line-front.ts';
 import { describeSavedSteps, nameJob } from '../jobs/phrases.ts';
 import { requireJob } from '../jobs/rows.ts';
-import { describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
+import { blocksGroup, describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
-import { blocksGroup, findTurnStart } from './group-lines.ts';
-import { type LineFront, readHolders } from './line-front.ts';
+import { findTurnStart } from './group-lines.ts';
 
 /** What a job waits for, if that is another job. */
 interface JobAhead {

@@ -6,11 +6,11 @@ import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { findAwaitedEvent } from '../events.ts';
 import type { DueItem } from '../indexes.ts';
+import { describeLineFront, type LineFront, readLineFront } from '../jobs/line-front.ts';
 import { findGroup, nameFailure } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
-import { describeState } from '../jobs/state.ts';
+import { blocksGroup, describeState } from '../jobs/state.ts';
 import type { GroupLine, LineName } from '../jobs/views.ts';
-import { describeLineFront, type LineFront, readLineFront } from './line-front.ts';
 
 interface GroupFront extends LineFront, LineName {}
 
@@ -66,9 +66,6 @@ export function describeGroupLine(front: GroupFront, now: Instant): GroupLine {
     isBlocked: holder !== undefined && blocksGroup(holder),
   };
 }
-
-export const blocksGroup = ({ status, turn }: JobRow): boolean =>
-  status === 'failed' && turn !== undefined;
 
 export const findTurnStart = ({ waitedForTurn, submittedAt }: JobRow): Instant =>
   waitedForTurn?.[1] ?? submittedAt;

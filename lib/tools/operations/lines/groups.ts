@@ -2,6 +2,7 @@ import { parseJobName } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/definition/line-settings.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { readDue } from '../indexes.ts';
+import { readLineFront } from '../jobs/line-front.ts';
 import type { Cause, GroupsView, GroupView, LineName } from '../jobs/views.ts';
 import {
   describeFailingMessage,
@@ -13,7 +14,6 @@ import type { JobSource, Source } from '../source.ts';
 import { link, say, time } from '../text.ts';
 import { readCauses } from './causes.ts';
 import { describeGroupLine, listLines, readGroupFronts } from './group-lines.ts';
-import { readLineFront } from './line-front.ts';
 
 const maxGroups = 10;
 

@@ -2,12 +2,12 @@ import { formatLine } from '../../../jobs/definition/line-settings.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueItem, readDue } from '../indexes.ts';
+import { describeLineFront, readLineFront } from '../jobs/line-front.ts';
 import { getLineName } from '../jobs/phrases.ts';
 import type { LimitLine, LimitsQuery, LimitView } from '../jobs/views.ts';
 import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { listLines } from './group-lines.ts';
-import { describeLineFront, readLineFront } from './line-front.ts';
 
 /** How much is read of a limit. */
 interface Depth {

@@ -13,9 +13,9 @@ import {
 } from '../../../../jobs/steps/forget-steps.ts';
 import type { CheckedRequest } from '../../../../jobs/submit/job-request.ts';
 import { formatCount, formatError } from '../../format.ts';
-import { readWaiting } from '../../lines/line-front.ts';
 import type { JobSource } from '../../source.ts';
 import { code, say, type Text } from '../../text.ts';
+import { readWaiting } from '../line-front.ts';
 import { describeSavedSteps, linkGroup, linkLimit, nameJob } from '../phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 

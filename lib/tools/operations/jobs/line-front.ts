@@ -10,10 +10,10 @@ import { parseHolder, slotPrefix } from '../../../jobs/lines/line.ts';
 import { asJob, entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { queryRows } from '../indexes.ts';
-import { requireJob } from '../jobs/rows.ts';
-import { summarizeJob } from '../jobs/state.ts';
-import type { LineView } from '../jobs/views.ts';
 import { cutOff, type Found } from '../section.ts';
+import { requireJob } from './rows.ts';
+import { summarizeJob } from './state.ts';
+import type { LineView } from './views.ts';
 
 interface Holders {
   /** Of all taken slots. */
