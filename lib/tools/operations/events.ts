@@ -19,10 +19,9 @@ import { type Alert, reportUnreadable } from './alert.ts';
 import { selectJobNames } from './catalog.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
 import { itemsPerShard, readShards } from './indexes.ts';
-import { linkJob } from './jobs/phrases.ts';
 import { cutOff, type Found, found, readSection } from './section.ts';
 import type { JobSource } from './source.ts';
-import { code, joinSentences, say, type Text } from './text.ts';
+import { code, joinSentences, linkJob, say, type Text } from './text.ts';
 
 /** The first event of a job that its target has not accepted. The job's later events wait behind it. */
 export interface UnpublishedEvent {

@@ -17,10 +17,9 @@ import type { CatalogJob } from '../../plan/catalog.ts';
 import { formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { formatAge, formatDistance } from './format.ts';
-import { linkJob } from './jobs/phrases.ts';
 import { found, readSection, type Section } from './section.ts';
 import type { JobSource } from './source.ts';
-import { code, say, time } from './text.ts';
+import { code, linkJob, say, time } from './text.ts';
 
 export interface ScheduleView {
   /** As in `report/nightly`. */

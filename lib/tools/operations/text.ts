@@ -1,5 +1,7 @@
 import type { JobId } from '../../core/ids.ts';
 import { formatIsoTime, type Instant } from '../../core/time.ts';
+import type { JobState } from '../../jobs/row/job-row.ts';
+import { formatKey } from './format.ts';
 
 /** A sentence with links. The page renders its parts, and the command line prints it with {@link formatText}. */
 export type Text = readonly TextPart[];
@@ -50,6 +52,10 @@ export function say(
 export const code = (text: string): TextPart => ({ kind: 'code', text });
 
 export const link = (text: string, to: LinkTarget): TextPart => ({ kind: 'link', text, to });
+
+export function linkJob(job: Pick<JobState, 'id' | 'key'>): TextPart {
+  return link(formatKey(job), { kind: 'job', id: job.id });
+}
 
 export const time = (instant: Instant): TextPart => ({ kind: 'time', time: instant });
 

@@ -11,10 +11,10 @@ import { formatAge, formatCount, formatDistance, formatNumber, pickVerb } from '
 import { countByError, type DueItem, type ErrorItem, itemsPerShard, readDue } from '../indexes.ts';
 import { found, joinSections, listItems, readSection, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
-import { code, joinSentences, say, time } from '../text.ts';
+import { code, joinSentences, linkJob, say, time } from '../text.ts';
 import { findCancelOffer, listOffersToContinue } from './actions/offers.ts';
 import { readWaiting } from './line-front.ts';
-import { findGroup, linkJob, nameFailure } from './phrases.ts';
+import { findGroup, nameFailure } from './phrases.ts';
 import { readRows } from './rows.ts';
 import { blocksGroup, describeOutage, describeState } from './state.ts';
 

@@ -4,13 +4,8 @@ import { parseErrorName } from '../../../core/failures/error-ids.ts';
 import type { JobRow, JobState } from '../../../jobs/row/job-row.ts';
 import { listRecords } from '../../../jobs/row/records.ts';
 import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
-import { formatKey } from '../format.ts';
-import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
+import { code, link, linkJob, listParts, say, type Text, type TextPart } from '../text.ts';
 import type { LineName } from './views.ts';
-
-export function linkJob(job: Pick<JobState, 'id' | 'key'>): TextPart {
-  return link(formatKey(job), { kind: 'job', id: job.id });
-}
 
 /** For example "payout po-20931", with a link. */
 export function nameJob(job: Pick<JobState, 'id' | 'name' | 'key'>): Text {
