@@ -87,3 +87,14 @@ export interface PauseAction {
   readonly kind: 'pause' | 'resume';
   readonly queue: string;
 }
+
+/** Names the resources that a queue has. */
+export function labelResources(resources: QueueResources) {
+  const { queue, deadLetterQueue, function: handler, log } = resources;
+  return Object.entries({
+    Queue: queue,
+    'Dead-letter queue': deadLetterQueue,
+    Function: handler,
+    'Log group': log?.group,
+  }).filter(([, value]) => value !== undefined);
+}

@@ -1,6 +1,5 @@
 import { Fragment } from 'preact';
-import { labelResources } from '../../../operations/format.ts';
-import type { QueueView } from '../../../operations/queues/views.ts';
+import { labelResources, type QueueView } from '../../../operations/queues/views.ts';
 import { CommandLine } from '../actions/command.tsx';
 import { Card } from '../components/card.tsx';
 
