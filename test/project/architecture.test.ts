@@ -2,61 +2,17 @@ import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { layers, orderedParts, upwardImports } from './import-order.ts';
 
-/** The folders of `lib/`, each with those that it may import. Types are no exception, and nothing imports `tools`. */
-const layers: Readonly<Record<string, readonly string[]>> = {
-  core: [],
-  batch: ['core'],
-  jobs: ['core', 'batch'],
-  queues: ['core', 'batch', 'jobs'],
-  postgres: ['core', 'batch', 'jobs', 'queues'],
-  aws: ['core', 'batch', 'jobs', 'queues'],
-  worker: ['core', 'batch', 'queues', 'aws'],
-  plan: ['core', 'batch', 'jobs', 'queues', 'postgres', 'aws'],
-  local: ['core', 'batch', 'jobs', 'queues', 'postgres', 'worker', 'plan'],
-  infra: ['core', 'jobs', 'postgres', 'aws', 'plan'],
-  tools: ['core', 'batch', 'jobs', 'queues', 'postgres', 'aws', 'worker', 'plan', 'local'],
-  // The entry point `lanekeeper` only exports.
-  'index.ts': ['core', 'batch', 'jobs', 'queues', 'plan/config/config.ts'],
-};
-
-/** The parts of `lib/jobs`. Each may import only those before it, and types are no exception. */
-const jobParts: readonly string[] = [
-  'constants.ts',
-  'row',
-  'fencing.ts',
-  'transitions.ts',
-  'candidates.ts',
-  'job.ts',
-  'tables',
-  'definition',
-  'engine',
-  'lines',
-  'submit',
-  'attempt',
-  'steps',
-  'client',
-  'children',
-  'schedules',
-  'outbox',
-  'handler',
-  'maintenance',
-  'declare-job.ts',
-  'define-job.ts',
-];
-
-/** Each folder of `lib/` and each part of `lib/jobs`, with the paths that it may import besides itself. */
+/** Each folder of `lib/` and each ordered part, with the paths that it may import besides itself. */
 const lowerPaths: Readonly<Record<string, readonly string[]>> = Object.fromEntries([
-  ...Object.entries(layers)
-    .filter(([name]) => name !== 'jobs')
-    .map(([name, lower]) => [`lib/${name}`, lower.map((each) => `lib/${each}`)]),
-  ...jobParts.map((part, index) => [
-    `lib/jobs/${part}`,
-    [
-      ...(layers['jobs'] ?? []).map((each) => `lib/${each}`),
-      ...jobParts.slice(0, index).map((each) => `lib/jobs/${each}`),
-    ],
-  ]),
+  ...Object.keys(layers).map((name) => [`lib/${name}`, listLowerLayers(`lib/${name}`)]),
+  ...Object.entries(orderedParts).flatMap(([folder, parts]) =>
+    parts.map((part, index) => [
+      `${folder}/${part}`,
+      [...listLowerLayers(folder), ...parts.slice(0, index).map((each) => `${folder}/${each}`)],
+    ]),
+  ),
 ]);
 
 /** The files that folders outside `lib/` may import by path. For everything else they use the package, as users do. */
@@ -146,20 +102,34 @@ const sourceFiles = globSync('*/**/*.{ts,tsx}', {
 
 describe('imports', () => {
   it('follow the order of the folders and the list of allowed packages', () => {
+    const found = sourceFiles.flatMap(({ path, text }) => findForbiddenImports(path, text));
+    const exceptions = Object.entries(upwardImports).flatMap(([path, names]) =>
+      names.map((name) => `${path} imports ${name}`),
+    );
+    const unneeded = exceptions.filter((each) => !found.includes(each));
+
     expect(sourceFiles.length).toBeGreaterThan(200);
-    expect(sourceFiles.flatMap(({ path, text }) => findForbiddenImports(path, text))).toEqual([]);
+    expect(found.filter((each) => !exceptions.includes(each))).toEqual([]);
+    expect(unneeded, 'Remove these from upwardImports in import-order.ts').toEqual([]);
   });
 
   it.each([
     ['lib/batch/x.ts', "import { a } from '../queues/inbox.ts';"],
-    ['lib/core/x.ts', "import type { a } from '../jobs/transitions.ts';"],
+    ['lib/core/ports/x.ts', "import type { a } from '../../jobs/transitions.ts';"],
     ['lib/local/x.ts', "import { a } from '../aws/on-aws.ts';"],
-    ['lib/infra/x.ts', "import type { a } from '../tools/cli/main.ts';"],
+    ['lib/infra/queues/x.ts', "import type { a } from '../../tools/cli/main.ts';"],
     ['lib/jobs/row/x.ts', "export { a } from '../../index.ts';"],
     ['lib/jobs/row/x.ts', "type A = import('../../queues/inbox.ts').A;"],
     ['lib/jobs/attempt/x.ts', "import { a } from '../steps/step-runner.ts';"],
     ['lib/jobs/candidates.ts', "import type { A } from './attempt/attempt.ts';"],
     ['lib/jobs/unlisted/x.ts', ''],
+    ['lib/core/ports/x.ts', "import type { A } from '../invocation/call.ts';"],
+    ['lib/core/values/x.ts', "import { a } from '../failures/outages.ts';"],
+    ['lib/core/failures/failure.ts', "import { a } from './outages.ts';"],
+    ['lib/infra/checks/x.ts', "import { a } from '../queues/workers.ts';"],
+    ['lib/tools/operations/jobs/x.ts', "import { a } from '../lines/groups.ts';"],
+    ['lib/tools/operations/jobs/x.ts', "import { a } from '../../cli/main.ts';"],
+    ['lib/tools/operations/unlisted.ts', ''],
     ['bench/x.ts', "import { a } from '../lib/tools/cli/main.ts';"],
     ['lib/jobs/row/x.ts', "const a = await import('node:fs');"],
     ['lib/queues/x.ts', "import { a } from '@aws-sdk/client-sqs';"],
@@ -180,6 +150,7 @@ describe('imports', () => {
     const listed = [...section.matchAll(/^- (.*?):/gm)].flatMap(([, names = '']) =>
       names.replaceAll('`', '').split(', '),
     );
+    const jobParts = orderedParts['lib/jobs'] ?? [];
     const testFolders = globSync('*/', { cwd: 'test/jobs' });
 
     expect(listed).toEqual(jobParts);
@@ -243,10 +214,15 @@ describe('mutable state at module level', () => {
   });
 });
 
+function listLowerLayers(path: string): readonly string[] {
+  const [, layer = ''] = path.split('/');
+  return (layers[layer] ?? []).map((name) => `lib/${name}`);
+}
+
 function findForbiddenImports(path: string, text: string): readonly string[] {
-  const folders = [...Object.keys(lowerPaths), ...Object.keys(allowedPaths)];
-  const folder = folders.findLast((name) => isInside(path, name));
+  const folder = findInnermostPart(path);
   if (folder === undefined) return [`${path} is in a folder that this test does not list`];
+  if (folder in orderedParts) return [`${path} needs a place in import-order.ts`];
   return ts
     .preProcessFile(text)
     .importedFiles.map(({ fileName }) => fileName)
@@ -256,6 +232,13 @@ function findForbiddenImports(path: string, text: string): readonly string[] {
         : !mayImportPackage(folder, path, name),
     )
     .map((name) => `${path} imports ${name}`);
+}
+
+function findInnermostPart(path: string): string | undefined {
+  return [lowerPaths, allowedPaths, orderedParts]
+    .flatMap(Object.keys)
+    .filter((name) => isInside(path, name))
+    .sort((a, b) => b.length - a.length)[0];
 }
 
 function mayImportFile(folder: string, file: string): boolean {
