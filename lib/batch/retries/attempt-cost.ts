@@ -38,6 +38,7 @@
  *   waiting for nothing else at the deadline.
  *
  * The last two can't add up time like the first, since a healthy job may need any number of these requests.
+ * `job.writeFile` sets the same mark if an outage breaks off its stream, because the code may learn of that too late.
  *
  * Two kinds of end never get here. `retryLater` costs nothing. A crash leaves no error: it costs a message an attempt
  * (queues/crashes.ts), and a job one of its five crashes (jobs/outbox/crash.ts). A `fifoHandler` counts nothing at all.

@@ -48,7 +48,7 @@ export function createRunArgument(
     remaining: () => messageContext.remaining(),
     // The context that Lambda passed to the function.
     lambdaContext: messageContext.lambdaContext,
-    writeFile: (name, data, options) => writeFile({ attempt, steps, code }, name, data, options),
+    writeFile: (name, data, options) => writeFile({ attempt, steps }, name, data, options),
     getTemporaryKey: (file) => attempt.getObject('job.getTemporaryKey', file).key,
     progress: (note) => steps.requests.finishBeforeWaiting(progress.save(note)),
     complete: (parts) => answers.track('job.complete(…)', createCompletion(parts)),

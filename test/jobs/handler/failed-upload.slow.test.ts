@@ -1,10 +1,12 @@
+import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { onAws } from '../../../lib/aws/index.ts';
-import { type Attempt, defineJob, minutes, permanent } from '../../../lib/index.ts';
+import { type Attempt, defineJob, minutes, permanent, seconds } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { useFakeCredentials } from '../../aws/support/credentials.ts';
@@ -59,6 +61,8 @@ describe.each<[string, FillStream]>(Object.entries(waysToFill))('an upload with 
         : { status, body: `<Error><Code>${code}</Code></Error>` },
     );
     const backend = createTestBackend();
+    // Nothing advances this clock, so the pauses between discarded chunks must end by themselves.
+    backend.clock.sleep = () => setImmediate();
     const { bucket } = onAws({ endpoint: s3.url, bucket: 'files' });
     const job = countJob(
       async (attempt) => ({ n: (await write(attempt, fill, createRows(40, mebibyte))).size }),
@@ -149,4 +153,106 @@ describe('a job that is still filling its stream', () => {
 
     expect(job).toMatchObject({ status: 'succeeded', output: 1 });
   });
+});
+
+describe('code whose upload has failed', () => {
+  const request = { key: 'a', input: null };
+
+  it.each(['lambda', 'container'] as const)('never runs beside its retry on %s', async (runOn) => {
+    const mailed: number[] = [];
+    const mailing = defineJob({
+      name: 'mailing',
+      input: z.null(),
+      runOn,
+      timeout: minutes(10),
+      async run(job) {
+        const report = new PassThrough();
+        const upload = job.writeFile('report.csv', report, csv);
+        for (let customer = 0; customer < 200; customer++) {
+          if (!mailed.includes(customer)) await sendMail(customer);
+          report.write('sent\n');
+        }
+        report.end();
+        return job.complete({ file: await upload });
+      },
+    });
+    await using local = await startLocal({ jobs: [mailing] });
+    async function sendMail(customer: number): Promise<void> {
+      await local.clock.sleep(seconds(1));
+      mailed.push(customer);
+    }
+    local.faults.outage('s3', minutes(2));
+
+    await local.jobs.submit(mailing, request);
+    await local.runUntilIdle();
+
+    expect(mailed).toHaveLength(200);
+    expect(await local.jobs.get(mailing, 'a')).toMatchObject({ file: { size: 1_000 } });
+  });
+
+  it('can catch the error of an optional file in a step, which then runs once', async () => {
+    let mails = 0;
+    const code: Code = (job) =>
+      job.step('send', async () => {
+        await write(job, waysToFill.pipeline).catch(() => {});
+        return ++mails;
+      });
+
+    expect(await run(code, minutes(20))).toMatchObject({ generation: 1, output: 1 });
+  });
+
+  it('reaches its finally although it waits for drain', async () => {
+    let locks = 0;
+    const code: Code = async (job) => {
+      locks += 1;
+      return (await write(job, waysToFill['write and drain']).finally(() => locks--)).size;
+    };
+
+    expect(await run(code, minutes(5))).toMatchObject({ status: 'succeeded' });
+    expect(locks).toBe(0);
+  });
+
+  it.each([
+    ['large', 100_000],
+    ['empty', 0],
+  ])('times out behind an endless source of %s chunks, and loses no attempt', async (_, bytes) => {
+    const reasons: unknown[] = [];
+    const endless = defineJob({
+      name: 'endless',
+      input: z.null(),
+      timeout: seconds(2),
+      retry: { maxAttempts: 1 },
+      async run(job) {
+        if (reasons.length > 0) return;
+        async function* createEndlessRows() {
+          yield 'heading';
+          yield* createRows(Number.POSITIVE_INFINITY, bytes);
+        }
+        void job.writeFile('rows.csv', createEndlessRows(), csv);
+        await once(job.signal, 'abort');
+        reasons.push(job.signal.reason);
+      },
+    });
+    await using local = await startLocal({ jobs: [endless] });
+    local.faults.outage('s3', minutes(1));
+
+    await local.jobs.submit(endless, request);
+    await local.runUntilIdle();
+
+    expect(reasons).toMatchObject([{ code: 'deadline' }]);
+    expect(await local.jobs.get(endless, 'a')).toMatchObject({ status: 'succeeded' });
+  });
+});
+
+it('counts the timeout of a job whose own source has lost its connection', async () => {
+  async function* breakOff() {
+    yield* createRows(1, 10);
+    throw Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' });
+  }
+
+  const job = await run((attempt) =>
+    attempt.writeFile('rows.csv', breakOff(), csv).catch(() => new Promise(() => {})),
+  );
+
+  expect(job).toMatchObject({ generation: 1, failure: { code: 'timed-out' } });
 });
