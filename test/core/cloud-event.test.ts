@@ -8,7 +8,7 @@ const subject = {
   incarnation: 'I',
   groupId: 'A',
   key: 'a',
-  result: { key: 'results/1', size: 3, checksum: 'c', contentType: 'text/csv' },
+  result: [{ key: 'results/1', size: 3, checksum: 'c', contentType: 'text/csv' }],
 };
 const event = {
   number: 2,

@@ -43,7 +43,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'node:crypto': ['core/ids.ts', 'tools/constant-time.ts', 'aws', 'local'],
   'node:events': ['worker'],
   'node:http': ['aws'],
-  'node:stream': ['jobs/handler/files.ts', 'aws'],
+  'node:stream': ['jobs/handler/write-file.ts', 'aws'],
   'node:util': ['local'],
   'node:async_hooks': ['core/telemetry', 'jobs', 'local'],
   'node:worker_threads': ['local'],

@@ -12,9 +12,10 @@ import type { StepRunner } from '../steps/step-runner.ts';
 import { createTableReader, type Tables } from '../tables/reader.ts';
 import { carryPermissions } from '../tables/uses.ts';
 import { createAttemptClient } from './attempt-client.ts';
-import { promote, writeFile } from './files.ts';
 import type { JobCode } from './job-code.ts';
 import { prepareJobWrites } from './prepare-ending.ts';
+import { promote } from './promote.ts';
+import { writeFile } from './write-file.ts';
 
 interface RunParts {
   readonly input: unknown;
@@ -52,7 +53,7 @@ export function createRunArgument(
     getTemporaryKey: (file) => attempt.getObject('job.getTemporaryKey', file).key,
     progress: (note) => steps.requests.finishBeforeWaiting(progress.save(note)),
     complete: (parts) => answers.track('job.complete(…)', createCompletion(parts)),
-    promote: (file, complete) => promote(attempt, file, complete),
+    promote: (files, complete) => promote(attempt, files, complete),
     retryLater: (settings) => answers.track('job.retryLater(…)', retryLater(settings)),
     step: ((name, run, ...rest) =>
       steps.step(name, (step) => code.runStep(name, run, step), ...rest)) as Steps['step'],

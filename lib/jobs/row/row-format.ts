@@ -6,8 +6,7 @@
  * number 1e-200, an empty key or 40 levels.
  */
 
-import type { StoredEvent } from '../../core/cloud-event.ts';
-import type { ObjectInfo } from '../../core/ports/bucket.ts';
+import type { PromotedFile, StoredEvent } from '../../core/cloud-event.ts';
 import type { Row } from '../../core/ports/store.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import type { ChangedFields, JobRow } from './job-row.ts';
@@ -25,12 +24,12 @@ type PackedEvent = Pick<StoredEvent, 'time' | 'trace' | 'traceState'> & {
   readonly gen: number;
 };
 
-type PackedResult = Omit<ObjectInfo, 'key'> & { readonly path: string };
+type PackedFile = Omit<PromotedFile, 'key' | 'contentType'> & Record<'path' | 'type', string>;
 
-/** The fields that are stored in another form. A damaged row may have `null` for an event or the result. */
+/** The fields that are stored in another form. A damaged row may have `null` for an event or a file. */
 interface PackedFields {
   readonly events?: PackedEvent[];
-  readonly result?: PackedResult;
+  readonly result?: PackedFile[];
   readonly progress?: unknown;
 }
 
@@ -47,7 +46,7 @@ export function unpackJob({ pk: _pk, sk: _sk, ...row }: Row): JobRow {
     ...(Array.isArray(events) && {
       events: events.map((event) => unpackEvent(job, { ...event })),
     }),
-    ...(result !== undefined && { result: unpackResult(job, { ...result }) }),
+    ...(Array.isArray(result) && { result: result.map((file) => unpackFile(job, { ...file })) }),
     ...(typeof progress === 'string' && { progress: tryParseJson(progress) ?? null }),
   };
 }
@@ -58,7 +57,7 @@ export function packFields(job: Identity, fields: ChangedFields): Row {
   return {
     ...fields,
     ...(events && { events: events.map(packEvent) }),
-    ...(result && { result: packResult(job, result) }),
+    ...(result && { result: result.map((file) => packFile(job, file)) }),
     ...(progress !== undefined && { progress: JSON.stringify(progress) }),
   } as Row;
 }
@@ -95,12 +94,12 @@ export function createEventId({ id, incarnation }: Identity, sequence: number): 
   return `${id}:${incarnation}:${sequence}`;
 }
 
-function packResult(job: Identity, { key, ...rest }: ObjectInfo): PackedResult {
-  return { path: key.slice(getIncarnationPrefix(job).length), ...rest };
+function packFile(job: Identity, { key, contentType, ...rest }: PromotedFile): PackedFile {
+  return { path: key.slice(getIncarnationPrefix(job).length), type: contentType, ...rest };
 }
 
-function unpackResult(job: Identity, { path, ...rest }: PackedResult): ObjectInfo {
-  return { ...rest, key: `${getIncarnationPrefix(job)}${path}` };
+function unpackFile(job: Identity, { path, type, ...rest }: PackedFile): PromotedFile {
+  return { ...rest, key: `${getIncarnationPrefix(job)}${path}`, contentType: type };
 }
 
 /** Returns the start of the S3 keys of all uploads of one incarnation. */

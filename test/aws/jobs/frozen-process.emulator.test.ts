@@ -110,7 +110,7 @@ describe('a real process that is frozen beyond its deadline', () => {
     const row = unpackRow(
       await resources.backend.store.read('jobs', { pk: `job#${job?.id}`, sk: 'job' }),
     );
-    const { key = '' } = (row['result'] ?? {}) as { readonly key?: string };
+    const key = (row['result'] as { readonly key: string }[] | undefined)?.[0]?.key ?? '';
     return { row, object: await resources.backend.bucket.head(key) };
   }
 

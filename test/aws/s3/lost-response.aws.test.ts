@@ -69,7 +69,7 @@ describe('a job that uploads its result', () => {
         for (let i = 0; i < sends; i++) proxy.loseResponse(operation);
       });
 
-      expect(row).toMatchObject({ status: 'succeeded', result: { size: size * mebibyte } });
+      expect(row).toMatchObject({ status: 'succeeded', result: [{ size: size * mebibyte }] });
     },
   );
 

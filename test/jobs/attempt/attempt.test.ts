@@ -55,7 +55,7 @@ describe('job.writeFile', () => {
       return job.complete({ file: result, output: { size: result.size } });
     });
 
-    const { key, size } = row['result'] as { key: string; size: number };
+    const [{ key, size }] = row['result'] as [{ key: string; size: number }];
     expect(await readObject(backend.bucket, key)).toBe(expected);
     expect(size).toBe(Buffer.byteLength(expected));
   });
@@ -67,9 +67,11 @@ describe('job.writeFile', () => {
       job.complete({ file: await job.writeFile('file', 'x', text) }),
     );
 
-    expect(row['result']).toMatchObject({
-      key: `results/${row['id']}/${row['incarnation']}/0000000001/${row['attemptId']}/file`,
-    });
+    expect(row['result']).toMatchObject([
+      {
+        key: `results/${row['id']}/${row['incarnation']}/0000000001/${row['attemptId']}/file`,
+      },
+    ]);
   });
 
   it.each<[string, unknown]>([
@@ -106,7 +108,7 @@ describe('job.writeFile', () => {
   });
 
   it.each([
-    ['accepts its own bytes', 'abcdef', { status: 'succeeded', result: { size: 6 } }],
+    ['accepts its own bytes', 'abcdef', { status: 'succeeded', result: [{ size: 6 }] }],
     ['refuses other bytes of the same size', 'ABCDEF', unconfirmed],
     ['refuses a part of its own bytes', 'abc', unconfirmed],
   ])('checks the object after a lost response, and %s', async (_, storedText, expected) => {
@@ -183,7 +185,7 @@ describe('job.writeFile', () => {
       return job.complete({ file: one });
     });
 
-    expect(row).toMatchObject({ status: 'succeeded', result: { size: 2 }, mayHaveOrphans: true });
+    expect(row).toMatchObject({ status: 'succeeded', result: [{ size: 2 }], mayHaveOrphans: true });
     expect(await listKeys(backend.bucket)).toHaveLength(2);
   });
 

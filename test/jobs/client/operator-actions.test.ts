@@ -185,7 +185,7 @@ describe('an operator’s action', () => {
         limit: { line: 'limit#a#1', key: 'personal', concurrency: 1 },
       }),
       ...Object.fromEntries(fields.map((field) => [field, 'personal'])),
-      result: { key: 'results/personal', size: 1, checksum: 'c', contentType: 'text/csv' },
+      result: [{ key: 'results/personal', size: 1, checksum: 'c', contentType: 'text/csv' }],
     };
 
     const { transition } = decideOperatorAction({ kind: 'erase', reason: 'why' }, row, testTime(9));

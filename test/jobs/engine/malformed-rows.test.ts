@@ -34,7 +34,7 @@ describe('the check of a job’s row', () => {
     ['toRelease.0.number', { toRelease: [{ line: 'group#a#1' }] }],
     ['input', { input: undefined }],
     ['inputKey', { inputKey: 1 }],
-    ['result.checksum', { result: { path: '0000000001/A/a.csv', size: 1 } }],
+    ['result.0.checksum', { result: [{ path: '0000000001/A/a.csv', size: 1 }] }],
     ['attemptId', { status: 'running' }],
     ['failure', { status: 'failed' }],
     ['result', { status: 'succeeded', result: null }],

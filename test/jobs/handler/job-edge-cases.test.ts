@@ -211,9 +211,9 @@ describe('the end of an attempt', () => {
         failure: expect.objectContaining({ code: 'end-unconfirmed' }),
       }),
     );
-    const { result, ...row } = backend.job('count', 'A1') as { result?: { key: string } };
+    const { result, ...row } = backend.job('count', 'A1') as { result?: [{ key: string }] };
     expect(row).toMatchObject({ status: 'succeeded', generation: 1, failures: 0 });
-    expect(await backend.bucket.head(result?.key ?? '')).toBeDefined();
+    expect(await backend.bucket.head(result?.[0].key ?? '')).toBeDefined();
     expect(await runRelay(backend)).toHaveLength(1);
   });
 

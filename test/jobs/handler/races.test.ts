@@ -158,7 +158,10 @@ describe('an upload that is running at the deadline', () => {
     const failedIds = await runJob(backend, job);
 
     expect(failedIds).toEqual([]);
-    expect(backend.job('count', 'A1')).toMatchObject({ status: 'succeeded', result: { size: 2 } });
+    expect(backend.job('count', 'A1')).toMatchObject({
+      status: 'succeeded',
+      result: [{ size: 2 }],
+    });
   });
 
   it('is stopped after the grace period, and the job is retried and scheduled for a sweep', async () => {

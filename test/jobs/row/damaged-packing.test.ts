@@ -38,11 +38,13 @@ async function submitReport() {
 describe('a job whose packed fields were edited', () => {
   it.each<[string, string, (job: Row) => Row]>([
     ['unpacked events', 'events.0.name', ({ events }) => ({ events })],
-    ['an unpacked result', 'result.path', ({ result }) => ({ result })],
+    ['an unpacked result', 'result.0.path', ({ result }) => ({ result })],
     [
       'the whole key as its path',
-      'result.path',
-      ({ result }) => ({ result: { ...Object(result), path: Object(result).key } }),
+      'result.0.path',
+      ({ result }) => ({
+        result: (result as Row[]).map((file) => ({ ...file, path: file['key'] })),
+      }),
     ],
   ])('keeps its files if it has %s, and names the field', async (_, field, damage) => {
     const { backend, jobs, edit, sweep } = await submitReport();
@@ -72,7 +74,7 @@ describe('a job whose packed fields were edited', () => {
     const before = backend.job('report', 'a');
     const { result, events } = backend.storedJob('report', 'a');
     await edit({
-      result: { ...Object(result), key: 'other' },
+      result: (result as Row[]).map((file) => ({ ...file, key: 'other' })),
       events: (events as Row[]).map((event) => ({ ...event, id: 'other' })),
     });
 

@@ -7,7 +7,7 @@ const content = { time: testTime(1), trace: 'parent', traceState: 'a=b' };
 const file = { size: 3, checksum: 'c', contentType: 'text/csv' };
 const job = queuedJob({
   status: 'succeeded',
-  result: { key: `results/${id}/${incarnation}/0000000003/A/a.csv`, ...file },
+  result: [{ key: `results/${id}/${incarnation}/0000000003/A/a.csv`, ...file }],
   events: [
     {
       id: `${id}:${incarnation}:2`,
@@ -28,7 +28,8 @@ describe('a stored job', () => {
     expect(events).toEqual([
       { name: 'succeeded', seq: 2, ver: 6, gen: 3, ...content, json: 'null' },
     ]);
-    expect(result).toEqual({ path: '0000000003/A/a.csv', ...file });
+    const { size, checksum, contentType } = file;
+    expect(result).toEqual([{ path: '0000000003/A/a.csv', size, checksum, type: contentType }]);
   });
 
   it('is read back with nothing lost', () => {

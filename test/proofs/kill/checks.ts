@@ -142,7 +142,7 @@ function getCompletionEvents({ row }: FinishedJob): readonly StoredEvent[] {
 }
 
 function getResultKey({ row }: FinishedJob): string | undefined {
-  return (row['result'] as { readonly key?: string } | undefined)?.key;
+  return (row['result'] as { readonly key: string }[] | undefined)?.[0]?.key;
 }
 
 async function* exportDirectly(

@@ -160,7 +160,7 @@ function runStep(attempt: Running): readonly Choice[] {
     time: testTime(0),
     rank: 1,
     generation: job.generation,
-    files: key ? [{ ...pointer, key }] : [],
+    files: key ? [[{ ...pointer, key }]] : [],
   };
   return [startSave(attempt, 'the save of a step', buildSaveWrite(job, { 'step#work': record }))];
 }

@@ -269,7 +269,7 @@ export class JobHistory {
     attempt.ending ??=
       plan.kind === 'succeeded' ? createSuccess(uploads.at(plan.uploadIndex)) : plan;
     const ending = applyCancelRequest(job, attempt.ending);
-    const resultKey = ending.kind === 'succeeded' ? ending.result?.key : undefined;
+    const resultKey = ending.kind === 'succeeded' ? ending.result?.[0]?.key : undefined;
     const mayLeaveOrphans = uploads.some((key) => key !== resultKey);
     const context = { now: this.#now(worker), mayLeaveOrphans, chooseDelay };
     const [write] = buildEnding(job, ending, context).writes;
@@ -368,5 +368,5 @@ export class JobHistory {
 }
 
 function getResultKey(job: JobRow): string | undefined {
-  return job.status === 'succeeded' ? job.result?.key : undefined;
+  return job.status === 'succeeded' ? job.result?.[0]?.key : undefined;
 }

@@ -30,7 +30,7 @@ export async function readJobData({ backend }: JobSource, id: JobId): Promise<Jo
     input: job.erasedAt === undefined ? await readSection(readInput) : undefined,
     // The row holds the output only in the event.
     output: job.status === 'succeeded' ? job.events.at(-1)?.data : undefined,
-    file: job.result,
+    files: job.result ?? [],
     progress: job.progress,
     failure: job.failure,
     reasons: { cancel: findCancelReason(job), retry: job.retryReason, erase: job.eraseReason },

@@ -134,10 +134,14 @@ async function describeJobsBehind(
 }
 
 function listFacts(job: JobRow, now: Instant): readonly Fact[] {
-  const { result, input, inputKey, dueAt, ttl } = job;
+  const { result = [], input, inputKey, dueAt, ttl } = job;
   const at = (instant: Instant) => say`${time(instant)} (${formatDistance(instant, now)})`;
   const failingSince = job.errorKey?.includes('#retrying#') && job.errorAt;
   const stored = input ? `${formatCount(countBytes(input), 'byte')} in DynamoDB` : inputKey;
+  const files = result.map(({ name, key, size, contentType }) => [
+    name === undefined ? 'File' : `File ${name}`,
+    say`${key}, ${formatCount(size, 'byte')}, ${contentType}`,
+  ]);
   return toFacts({
     Generation: say`${String(job.generation)}`,
     'Last change': at(job.changedAt),
@@ -146,7 +150,7 @@ function listFacts(job: JobRow, now: Instant): readonly Fact[] {
     'Worker must answer by': job.status === 'running' && at(job.leaseUntil),
     'Code version': job.codeVersion !== undefined && say`${String(job.codeVersion)}`,
     'Stored input': stored !== undefined && say`${stored}`,
-    File: result && say`${result.key}, ${formatCount(result.size, 'byte')}, ${result.contentType}`,
+    ...Object.fromEntries(files),
     'Next cleanup': job.dueKey?.startsWith('clean#') && dueAt !== undefined && at(dueAt),
     Expires: ttl !== undefined && at((ttl * 1_000) as Instant),
   });

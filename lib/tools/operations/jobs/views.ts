@@ -82,7 +82,7 @@ export interface JobDetails {
   readonly offers: readonly Offer[];
   readonly parent: JobId | undefined;
   readonly limit: LineName | undefined;
-  /** Its counters, its lease, its file and the like. */
+  /** Its counters, its lease, its files and the like. */
   readonly facts: readonly Fact[];
   /** The logs of its function, in CloudWatch. */
   readonly logsUrl: string | undefined;
@@ -150,7 +150,7 @@ export interface JobData {
   /** An erased job has none. */
   readonly input: Section<Json> | undefined;
   readonly output: Json | undefined;
-  readonly file: JobRow['result'];
+  readonly files: NonNullable<JobRow['result']>;
   readonly progress: Json | undefined;
   /** Why the job or its last attempt failed. */
   readonly failure: FailureText | undefined;

@@ -117,10 +117,11 @@ export function createResultChecker(parts: LocalParts): Checker {
     },
     checkJobChange({ before, after }) {
       if (after.status !== 'succeeded' || before.status === 'succeeded') return undefined;
-      if (after.result === undefined || belongsToAttempt(after.result.key, before))
-        return undefined;
-      if (listNeededKeys(before).includes(after.result.key)) return undefined;
-      return `job ${after.id} has the result ${after.result.key}, but its owner was attempt ${before.attemptId} of generation ${before.generation}`;
+      const foreign = after.result?.find(
+        ({ key }) => !belongsToAttempt(key, before) && !listNeededKeys(before).includes(key),
+      );
+      if (foreign === undefined) return undefined;
+      return `job ${after.id} has the result ${foreign.key}, but its owner was attempt ${before.attemptId} of generation ${before.generation}`;
     },
   };
 }
@@ -129,7 +130,7 @@ function checkDeletion(parts: LocalParts, key: string): string | undefined {
   const attempt = parseCandidateKey(key);
   const job = attempt && readJob(parts, attempt.id);
   if (job === undefined || job.erasedAt !== undefined) return undefined;
-  if (job.status === 'succeeded' && job.result?.key === key)
+  if (job.status === 'succeeded' && job.result?.some((file) => file.key === key))
     return `${key} was deleted, but it is the result of job ${job.id}`;
   if (listNeededKeys(job).includes(key))
     return `${key} was deleted, but a saved step of job ${job.id} needs it`;

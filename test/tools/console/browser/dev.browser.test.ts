@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 import { startLocalSource } from '../../../support/local-source.ts';
 import { serve, useBrowser } from './open-console.ts';
-import { startWithFile } from './result-file.ts';
+import { startWithFile, startWithFiles } from './result-file.ts';
 
 const openTab = useBrowser();
 
@@ -93,6 +93,21 @@ describe("the link to a job's file", () => {
     await expect(page.goto((await link.getAttribute('href')) ?? '')).rejects.toThrow(
       'Download is starting',
     );
+  });
+
+  it('is there for each of several files', async () => {
+    const { dev, address } = await startWithFiles();
+    const page = await open(dev, address);
+    const contents: string[] = [];
+
+    for (const name of ['page', 'thumbnail', 'dataSheet']) {
+      await page.getByRole('heading', { name: `File ${name}` }).waitFor();
+      const link = page.getByRole('link', { name: 'Download' }).nth(contents.length);
+      const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
+      contents.push(await text(await download.createReadStream()));
+    }
+
+    expect(contents).toEqual(['lamp.html', 'lamp.png', 'lamp.pdf']);
   });
 
   it('is missing on a deployment', async () => {

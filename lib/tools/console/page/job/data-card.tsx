@@ -43,7 +43,7 @@ function Input({ input }: Pick<JobData, 'input'>) {
   return <Json value={input.value} />;
 }
 
-function Output({ job, data: { output, file, failure } }: { job: JobSummary; data: JobData }) {
+function Output({ job, data: { output, files, failure } }: { job: JobSummary; data: JobData }) {
   if (job.status === 'failed' && failure)
     return (
       <>
@@ -54,16 +54,19 @@ function Output({ job, data: { output, file, failure } }: { job: JobSummary; dat
   const isOpen = ['queued', 'running', 'waiting'].includes(job.status);
   return (
     <>
-      {output === undefined && !file && (
+      {output === undefined && files.length === 0 && (
         <Heading title="Output" note={isOpen ? 'none yet' : 'none'} />
       )}
       <Value title="Output" value={output} />
-      {file && <ResultFile file={file} />}
+      {files.map((file) => (
+        <ResultFile key={file.name} file={file} />
+      ))}
     </>
   );
 }
 
-function ResultFile({ file: { key, contentType, size } }: { file: NonNullable<JobData['file']> }) {
+function ResultFile({ file }: { file: JobData['files'][number] }) {
+  const { key, contentType, size } = file;
   const name = key.split('/').at(-1);
   const download = useSource().kind === 'dev' && (
     <a class="button link" href={api.dev.file.$url({ query: { key } }).href} download={name}>
@@ -73,7 +76,7 @@ function ResultFile({ file: { key, contentType, size } }: { file: NonNullable<Jo
   return (
     <>
       <Heading
-        title="File"
+        title={file.name === undefined ? 'File' : `File ${file.name}`}
         note={`${contentType}, ${formatCount(size, 'byte')}`}
         end={
           <>

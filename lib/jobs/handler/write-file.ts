@@ -1,15 +1,9 @@
-// `job.writeFile` and `job.promote`, as the job's code calls them. candidates.ts explains how a file becomes the
-// result.
+// `job.writeFile`, as the job's code calls it. candidates.ts explains how a file becomes the result.
 
 import { isErrored, isReadable, Readable } from 'node:stream';
-import {
-  type Candidate,
-  type CompleteAnswer,
-  createCompletion,
-  isAnswer,
-} from '../../batch/answers.ts';
+import type { Candidate } from '../../batch/answers.ts';
 import { isOwnOutage } from '../../core/failures/classify-own-error.ts';
-import { fatal, settingFailure } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Watched } from '../../core/invocation/call.ts';
 import { checkContentType, formatDisposition } from '../../core/ports/bucket.ts';
 import type { Clock } from '../../core/ports/clock.ts';
@@ -150,24 +144,4 @@ function requireAllBytes(stream: Readable): void {
       'file-stream-consumed',
       'job.writeFile(…) got a stream whose bytes have already gone to another reader. Pass the stream as soon as you have it, or pass the bytes that you have read',
     );
-}
-
-/**
- * Tells the job's code the key of a file, and adds that file to the completion that the code builds with it.
- *
- * @throws Failure `file-of-another-attempt` or `setting-invalid`
- */
-export function promote<Output>(
-  attempt: AttemptState,
-  file: Candidate,
-  complete: (fileKey: string) => CompleteAnswer<Output>,
-): CompleteAnswer<Output> {
-  const { key } = attempt.getObject('job.promote', file);
-  const answer = typeof complete === 'function' ? complete(key) : undefined;
-  if (!isAnswer<CompleteAnswer<Output>>(answer, ['complete']) || (answer.file ?? file) !== file)
-    throw settingFailure(
-      'job.promote needs a function that is not async, and returns job.complete(…) without another file, as in job.promote(file, (key) => job.complete({ output: { key } }))',
-    );
-  const promotion = createCompletion({ file, output: answer.output, writes: answer.writes });
-  return attempt.answers.track('job.promote(…)', promotion, answer);
 }

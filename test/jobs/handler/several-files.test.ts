@@ -1,0 +1,81 @@
+import { text } from 'node:stream/consumers';
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { days, defineConsumer, defineJob, minutes } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { plainText } from '../../support/orders.ts';
+import { listKeys } from '../helpers.ts';
+
+const request = { key: 'a', input: null };
+
+const report = defineJob({
+  name: 'report',
+  input: z.null(),
+  retention: days(2),
+  async run(job) {
+    const write = (name: string) => job.writeFile(name, `${name} ${job.generation}`, plainText);
+    return job.complete({ files: { pdf: await write('a.pdf'), csv: await write('a.csv') } });
+  },
+});
+
+describe('the files of a job', () => {
+  it('all come from the worker that has won, and are deleted with their job', async () => {
+    await using local = await startLocal({ jobs: [report] });
+    const worker = local.faults.freeze({ at: 'complete', when: 'before' });
+    await local.jobs.submit(report, request);
+    await local.clock.advance(minutes(10));
+    worker.thaw();
+    await local.clock.advance(days(1));
+
+    const job = await local.jobs.get(report, 'a');
+    const files = job?.status === 'succeeded' ? Object.values(job.files) : [];
+    const contents = await Promise.all(files.map((file) => text(file.open())));
+    expect(contents).toEqual(['a.pdf 2', 'a.csv 2']);
+    expect(await listKeys(local.backend.bucket)).toHaveLength(2);
+
+    await local.clock.advance(days(2));
+    expect(await listKeys(local.backend.bucket)).toEqual([]);
+  });
+
+  it('reach its parent', async () => {
+    const parent = defineJob({
+      name: 'parent',
+      input: z.null(),
+      uses: [report],
+      async run(job) {
+        const children = await job.all('reports', report, [request]);
+        const [child] = await children.results().toArray();
+        return child?.status === 'succeeded' ? Object.keys(child.files) : [];
+      },
+    });
+    await using local = await startLocal({ jobs: [parent, report] });
+
+    await local.jobs.submit(parent, request);
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(parent, 'a')).toMatchObject({ output: ['pdf', 'csv'] });
+  });
+
+  it('reach the consumer of another team, also in a replay', async () => {
+    const received: unknown[] = [];
+    const search = defineConsumer({
+      name: 'search',
+      events: { 'report.succeeded': z.unknown() },
+      handle: async ({ files }) => void received.push(files),
+    });
+    await using local = await startLocal({ jobs: [report], consumers: [search] });
+
+    await local.jobs.submit(report, request);
+    await local.runUntilIdle();
+    REPLAY;
+    await local.runUntilIdle();
+
+    const [csv, pdf] = (await listKeys(local.backend.bucket)).map((key) => {
+      return { key, size: 7, checksum: expect.any(String), contentType: 'text/plain' };
+    });
+    expect(received).toEqual([
+      { pdf, csv },
+      { pdf, csv },
+    ]);
+  });
+});
