@@ -39,5 +39,6 @@ export function createAttemptClient(
     notify: whileHeld(client.notify),
     cancel: whileHeld(client.cancel),
     retry: whileHeld(client.retry),
+    erase: whileHeld(client.erase),
   } as JobClient;
 }

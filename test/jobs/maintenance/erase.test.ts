@@ -1,10 +1,12 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { createJobs, defineJob, minutes, permanent } from '../../../lib/index.ts';
+import { previewChange } from '../../../lib/jobs/client/operator-actions.ts';
 import { historyKey } from '../../../lib/jobs/engine/history.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { advanceUntilSettled, createUnreliableStore, runRelay } from '../../support/count-job.ts';
 import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
@@ -46,6 +48,37 @@ const denyDeletes = (backend: TestBackend): TestBackend => ({
 });
 
 describe('erasing a job', () => {
+  it('ends the day for which jobs.erase keeps the files', async () => {
+    const backend = await runToEnd();
+    await createJobs(backend).erase(twoFileJob, 'a');
+    await runRelay(backend);
+
+    const erased = await eraseJob(denyDeletes(backend), id, options);
+    await runRelay(backend);
+    advanceClock(backend, minutes(30));
+    await sweepHandler(backend)({}, createContext(backend));
+
+    expect(erased).toMatchObject({ kind: 'already', left: 3 });
+    expect(await listKeys(backend.bucket, '')).toEqual([]);
+  });
+
+  it('refuses a child whose parent needs it, also in a dry run', async () => {
+    const parent = defineJob({
+      name: 'parent',
+      input,
+      uses: [twoFileJob],
+      run: (job) => job.call('child', twoFileJob, { key: 'a', input: job.input }),
+    });
+    await using local = await startLocal({ jobs: [parent, twoFileJob] });
+    await local.jobs.submit(parent, { key: 'a', input: { end: 'fails', padding: '' } });
+    await local.runUntilIdle();
+
+    const refusal = { code: 'job-needed-by-parent' };
+    const action = { kind: 'erase', ...options } as const;
+    await expect(previewChange(local.backend, id, action)).rejects.toMatchObject(refusal);
+    await expect(eraseJob(local.backend, id, options)).rejects.toMatchObject(refusal);
+  });
+
   it.each(['succeeds', 'fails'])('removes all personal data of a job that %s', async (end) => {
     const backend = await runToEnd(end);
     const { status, lastEvent, incarnation } = backend.job('two', 'a');

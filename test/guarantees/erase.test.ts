@@ -1,0 +1,151 @@
+import {
+  defineConsumer,
+  defineJob,
+  hours,
+  type Job,
+  minutes,
+  permanent,
+  seconds,
+} from 'lanekeeper';
+import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { plainText } from '../support/orders.ts';
+
+const request = { key: 'a', input: 'text' };
+
+const render = defineJob({
+  name: 'render',
+  input: z.string(),
+  async run(job) {
+    const write = (name: string) => job.writeFile(name, job.input, plainText);
+    return job.complete({ files: { page: await write('page'), preview: await write('preview') } });
+  },
+});
+
+const book = defineJob({
+  name: 'book',
+  input: z.string(),
+  uses: [render],
+  async run(job) {
+    await job.call('render', render, request);
+    await job.sleep('pause', minutes(10));
+    if (job.input === 'fail') throw permanent('no-paper', 'there is no paper');
+  },
+});
+
+/** Erases the job `render a` at each event. Nothing but waiting can save its message. */
+const defineTidy = (events: Job, uses: readonly Job[], erased: Job = render) =>
+  defineConsumer({
+    name: 'tidy',
+    events,
+    uses,
+    retry: { maxAttempts: 1, maxUnavailable: seconds(1) },
+    handle: async (_, { jobs }) => void jobs.erase(erased, 'a'),
+  });
+
+async function countObjects({ backend }: LocalEnvironment): Promise<number> {
+  let count = 0;
+  for await (const _ of backend.bucket.list('')) count += 1;
+  return count;
+}
+
+describe('jobs.erase', () => {
+  it('removes the data at once, and the files and a large input after a day', async () => {
+    await using local = await startLocal({ jobs: [render] });
+    await local.jobs.submit(render, { key: 'a', input: 'x'.repeat(20_000) });
+    await local.clock.advance(minutes(5));
+
+    await local.jobs.erase(render, 'a');
+    const erased = await local.jobs.get(render, 'a');
+    await local.clock.advance(hours(23));
+    await local.jobs.erase(render, 'a');
+
+    expect(erased).toMatchObject({ status: 'erased', finalStatus: 'succeeded' });
+    expect(await local.jobs.get(render, 'a')).toEqual(erased);
+    expect(await countObjects(local)).toBe(3);
+    await local.clock.advance(hours(3));
+    expect(await countObjects(local)).toBe(0);
+    expect(await local.jobs.submit(render, request)).toMatchObject({ created: false });
+  });
+
+  it('does nothing to a missing job, and refuses an unfinished one', async () => {
+    await using local = await startLocal({ jobs: [render] });
+
+    await local.jobs.erase(render, 'a');
+    await local.jobs.submit(render, { ...request, startAt: new Date('2026-02-01') });
+
+    await expect(local.jobs.erase(render, 'a')).rejects.toMatchObject({ code: 'job-unfinished' });
+  });
+
+  it('lets a consumer wait until its own event is marked as published', async () => {
+    const consumers = [defineTidy(render, [render])];
+    await using local = await startLocal({ jobs: [render], consumers });
+    local.faults.crash({ at: 'publish', when: 'after', times: 3 });
+
+    await local.jobs.submit(render, request);
+    await local.runUntilIdle();
+
+    expect(JSON.stringify(local.telemetry())).toContain('events-unpublished');
+    expect(local.telemetry('message-dead-lettered')).toEqual([]);
+    expect(await local.jobs.get(render, 'a')).toMatchObject({ status: 'erased' });
+  });
+
+  it('first cancels a failed job that keeps notifications, so that consumers can refund them', async () => {
+    const order = defineJob({
+      name: 'order',
+      input: z.string(),
+      notifications: { paid: z.number() },
+      retry: { maxAttempts: 1 },
+      async run(job) {
+        await job.sleep('pause', minutes(1));
+        throw new Error('a bug');
+      },
+    });
+    const consumers = [defineTidy(order, [order], order)];
+    await using local = await startLocal({ jobs: [order], consumers });
+
+    await local.jobs.submit(order, request);
+    await local.jobs.notify(order, 'a', { name: 'paid', id: 'payment', data: 5 });
+    await local.clock.advance(minutes(10));
+
+    expect(local.events(order)).toMatchObject([
+      { type: 'order.failed' },
+      { type: 'order.cancelled' },
+    ]);
+    expect(await local.jobs.get(order, 'a')).toMatchObject({
+      status: 'erased',
+      unread: [{ id: 'payment', data: null }],
+    });
+  });
+});
+
+describe('erasing a child', () => {
+  it('is refused while its parent is unfinished or can be retried', async () => {
+    await using local = await startLocal({ jobs: [render, book] });
+    const erase = () => local.jobs.erase(render, 'a').catch(({ code }) => code);
+    await local.jobs.submit(book, { key: 'a', input: 'fail' });
+
+    await local.clock.advance(minutes(5));
+    expect(await erase()).toBe('job-needed-by-parent');
+    await local.clock.advance(minutes(10));
+    expect(await erase()).toBe('job-needed-by-parent');
+    await local.jobs.cancel(book, 'a');
+    expect(await erase()).toBeUndefined();
+  });
+
+  it.each([
+    ['works once the parent has succeeded', [render, book], 'erased', []],
+    ['needs the parent in uses, as on AWS', [render], 'succeeded', ['not-in-uses']],
+  ])('%s', async (_, uses, status, codes) => {
+    const consumers = [defineTidy(book, uses)];
+    await using local = await startLocal({ jobs: [render, book], consumers });
+
+    await local.jobs.submit(book, request);
+    await local.clock.advance(minutes(15));
+
+    const deadLetters = local.telemetry('message-dead-lettered');
+    expect(deadLetters.map(({ failure }) => failure.code)).toEqual(codes);
+    expect(await local.jobs.get(render, 'a')).toMatchObject({ status });
+  });
+});
