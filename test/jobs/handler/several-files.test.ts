@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { days, defineConsumer, defineJob, minutes } from '../../../lib/index.ts';
+import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { plainText } from '../../support/orders.ts';
 import { listKeys } from '../helpers.ts';
@@ -67,8 +68,9 @@ describe('the files of a job', () => {
 
     await local.jobs.submit(report, request);
     await local.runUntilIdle();
-    REPLAY;
-    await local.runUntilIdle();
+    const replay = replayEvents(local.backend, {}, { for: ['search'], as: 'again' });
+    await local.clock.advance(minutes(1));
+    await replay;
 
     const [csv, pdf] = (await listKeys(local.backend.bucket)).map((key) => {
       return { key, size: 7, checksum: expect.any(String), contentType: 'text/plain' };

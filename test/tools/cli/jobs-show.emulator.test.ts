@@ -28,6 +28,24 @@ describe('the output of "jobs show"', () => {
     expect(await show(source, id)).toMatch(/Z +2 s +Earlier jobs of its group +done\n/);
   });
 
+  it('lists all files of the result by their exact names', async () => {
+    const job = countJob(async ({ input, writeFile, complete }) => {
+      const write = (name: string) => writeFile(name, 'text', { contentType: 'text/plain' });
+      const files = { page: await write('a.txt'), dataSheet: await write('b.txt') };
+      return complete({ output: input, files });
+    });
+    const { local, source } = startProject({ jobs: [job] });
+    const { id } = await local.jobs.submit(job, { key: 'a', input: { n: 1 } });
+    await local.runUntilIdle();
+
+    const output = await show(source, id);
+
+    expect(output).toMatch(
+      /\nfile page +\S+a\.txt, 4 bytes, text\/plain\nfile dataSheet +\S+b\.txt/,
+    );
+    expect(output.match(/the result/g)).toHaveLength(2);
+  });
+
   it('has each distinct error once, with its stack trace', async () => {
     const job = countJob(async function countAgain({ input, generation }) {
       if (generation < 3) throw new Error(`try ${generation}`);

@@ -159,7 +159,12 @@ function formatFields(report: Report): readonly string[] {
     id: job.id,
     parent,
     logs: report.logsUrl,
-    ...Object.fromEntries(facts.map(({ name, value }) => [name.toLowerCase(), formatText(value)])),
+    ...Object.fromEntries(
+      facts.map(({ name, value }) => [
+        name.replace(/^./, (letter) => letter.toLowerCase()),
+        formatText(value),
+      ]),
+    ),
     ...(data && formatData(data)),
   };
   return alignColumns(Object.entries(fields).filter(([, text]) => text !== undefined));
