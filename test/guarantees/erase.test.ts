@@ -86,7 +86,8 @@ describe('jobs.erase', () => {
     await local.jobs.submit(render, request);
     await local.runUntilIdle();
 
-    expect(JSON.stringify(local.telemetry())).toContain('events-unpublished');
+    const codes = local.telemetry('message-failed').map(({ failure }) => failure.code);
+    expect(codes).toContain('events-unpublished');
     expect(local.telemetry('message-dead-lettered')).toEqual([]);
     expect(await local.jobs.get(render, 'a')).toMatchObject({ status: 'erased' });
   });

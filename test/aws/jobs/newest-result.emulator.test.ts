@@ -1,4 +1,3 @@
-import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
 import { createJobs, type Job, type Table } from '../../../lib/index.ts';
@@ -12,7 +11,7 @@ import { createJobStack } from '../support/job-stack.ts';
 import { uniqueName } from '../support/queues.ts';
 import { endpoint } from '../support/real-aws.ts';
 
-it('"Keep only the newest result" leaves a row that points at the newest file', async () => {
+it('"Keep only the newest result" links to the newest file', async () => {
   const { render, documents } = loadExample<{ render: Job; documents: Table }>('documents.ts');
   const { settings } = await createJobStack([render]);
   const own = { endpoint, prefix: uniqueName(), tables: [documents], queues: [], topics: [] };
@@ -27,6 +26,7 @@ it('"Keep only the newest result" leaves a row that points at the newest file', 
     expect(await createJobs(backend).get(render, job.key)).toMatchObject({ status: 'succeeded' });
   }
 
-  const row = await backend.store.read('documents', { id: 'memo' });
-  expect(await text(backend.bucket.open(String(row?.['fileKey'])))).toBe('text 3');
+  type Links = { getLink(id: string, name: string): Promise<string> };
+  const link = await loadExample<Links>('links.ts', { backend }).getLink('memo', 'page');
+  expect(await (await fetch(link)).text()).toBe('text 3');
 });

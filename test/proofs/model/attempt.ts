@@ -160,7 +160,7 @@ function runStep(attempt: Running): readonly Choice[] {
     time: testTime(0),
     rank: 1,
     generation: job.generation,
-    files: key ? [[{ ...pointer, key }]] : [],
+    files: key ? [{ ...pointer, key }] : [],
   };
   return [startSave(attempt, 'the save of a step', buildSaveWrite(job, { 'step#work': record }))];
 }
@@ -187,7 +187,12 @@ function startSave(attempt: Running, name: string, write: StoreWrite): Choice {
 }
 
 export function createSuccess(key: string | undefined): Ending {
-  return { kind: 'succeeded', data: {}, writes: [], result: key ? { ...pointer, key } : undefined };
+  return {
+    kind: 'succeeded',
+    data: {},
+    writes: [],
+    result: key ? [{ ...pointer, key }] : undefined,
+  };
 }
 
 const endingNames = {

@@ -170,7 +170,7 @@ describe('what only the console of lanekeeper dev can do', () => {
     const { local, source } = startLocalSource({ jobs: [report], queues: [orders] });
     await local.jobs.submit(report, { key: 'a', input: null });
     await local.runUntilIdle();
-    const { file } = await readJobData(source, createJobId('report', 'a'));
+    const { files } = await readJobData(source, createJobId('report', 'a'));
     const server = await serveOnManualClock({
       getSource: () => ({ ...source, kind }),
       canWrite: true,
@@ -180,7 +180,7 @@ describe('what only the console of lanekeeper dev can do', () => {
       await local[Symbol.asyncDispose]();
     });
     return {
-      download: (key = file?.key ?? '') =>
+      download: (key = files[0]?.key ?? '') =>
         fetch(`${server.url}api/dev/file?${new URLSearchParams({ key })}`),
       send: (message: object) =>
         postAsPage(server.url, 'dev/message', {
