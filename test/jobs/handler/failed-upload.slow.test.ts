@@ -220,7 +220,7 @@ describe('code whose upload has failed', () => {
     const endless = defineJob({
       name: 'endless',
       input: z.null(),
-      timeout: seconds(2),
+      timeout: seconds(3),
       retry: { maxAttempts: 1 },
       async run(job) {
         if (reasons.length > 0) return;
