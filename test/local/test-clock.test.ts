@@ -187,6 +187,6 @@ describe.each(['lambda', 'container'] as const)('sleeping on the test’s clock 
     });
 
     expect(result.kind).toBe('passed');
-    expect(spans.map(([start, end]) => end - start)).toEqual([0, 0]);
+    expect(spans.map(([start, end]) => end - start)).toEqual([0]);
   });
 });

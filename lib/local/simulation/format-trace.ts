@@ -7,10 +7,10 @@ export function selectKeyLines(lines: readonly TraceLine[]): readonly TraceLine[
   return lines.filter((line) => !line.isDetail);
 }
 
-export function formatTrace(lines: readonly TraceLine[]): string {
+export function formatTrace(lines: readonly TraceLine[], start = lines[0]?.time): string {
   const texts = lines.map(({ time, actor, target, text }) => {
     const participants = target === undefined ? actor : `${actor} → ${target}`;
-    return `${formatElapsed(time, lines[0]?.time)} ${participants}: ${text}`;
+    return `${formatElapsed(time, start)} ${participants}: ${text}`;
   });
   return texts.join('\n');
 }
@@ -62,7 +62,7 @@ export function compareTraces(
   second: readonly TraceLine[],
 ): string | undefined {
   const fields = ['time', 'actor', 'target', 'text'] as const;
-  const format = (line?: TraceLine) => (line === undefined ? 'missing' : formatTrace([line]));
+  const format = (line?: TraceLine) => (line ? formatTrace([line], first[0]?.time) : 'missing');
   for (let i = 0; i < Math.max(first.length, second.length); i++)
     if (fields.some((field) => first[i]?.[field] !== second[i]?.[field]))
       return `line ${i + 1} was "${format(first[i])}" and then "${format(second[i])}"`;

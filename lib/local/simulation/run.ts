@@ -20,7 +20,7 @@ import { readLocalJobs, startEnvironment } from '../start-local.ts';
 import { findCallingSandbox } from '../time/test-clock.ts';
 import { compareTraces } from './format-trace.ts';
 import type { Inspector, Scenario, ScenarioInstance, SimulatedEnvironment } from './plan.ts';
-import { createRandom, type Plan, planRun, type RandomDelay } from './plan.ts';
+import { createRandom, type Plan, type RandomDelay } from './plan.ts';
 import { formatFault, getFaultEnd, scheduleFault } from './planned-fault.ts';
 import { Trace, type TraceLine } from './trace.ts';
 
@@ -47,32 +47,6 @@ const maxDuration = hours(72);
 
 /** The longest healthy traces, those of an outage of a day, have about 40,000 lines. */
 const maxTraceLines = 60_000;
-
-export async function runSeed<Action>(
-  scenario: Scenario<Action>,
-  seed: number,
-): Promise<SimulationRun & { readonly plan: Plan<Action> }> {
-  const plan = planRun(scenario, seed);
-  return { plan, ...(await runPlanTwice(scenario, plan)) };
-}
-
-/** Any difference between the two runs is a violation too, because such a run can't be reproduced. */
-export async function runPlanTwice<Action>(
-  scenario: Scenario<Action>,
-  plan: Plan<Action>,
-): Promise<SimulationRun> {
-  const first = await runPlan(scenario, plan);
-  const second = await runPlan(scenario, plan);
-  const difference =
-    compareTraces(first.lines, second.lines) ?? compareEndStates(first.endState, second.endState);
-  if (difference === undefined) return first;
-  const violation = [
-    'two runs with the same seed differed. Some code uses Date, Math.random or crypto, or keeps state between runs.',
-    'Reset your state in scenario, take random values from its second argument, stop Date, and use job.idempotencyKey for ids.',
-    `The first difference: ${difference}`,
-  ].join(' ');
-  return { ...first, violation };
-}
 
 /** Runs a plan in a new environment, with the checks of its scenario. */
 export async function runPlan<Action>(
@@ -250,6 +224,18 @@ async function readEndState({ store, bucket, settings }: LocalParts): Promise<En
 
 function toPlainJson(value: unknown): string {
   return JSON.stringify(value, (_, field) => (typeof field === 'bigint' ? String(field) : field));
+}
+
+/** Explains how two runs of one plan differ, if they do. */
+export function compareRuns(first: SimulationRun, second: SimulationRun): string | undefined {
+  const difference =
+    compareTraces(first.lines, second.lines) ?? compareEndStates(first.endState, second.endState);
+  if (difference === undefined) return undefined;
+  return [
+    'This run may not repeat, because a second one with the same seed differed. Some code does real I/O, uses Date, Math.random or crypto, or keeps state between runs.',
+    'Reset your state in scenario, take random values from its second argument, and mock Date and I/O.',
+    `The first difference: ${difference}`,
+  ].join(' ');
 }
 
 /** Describes the first difference, with some of the text around it. */

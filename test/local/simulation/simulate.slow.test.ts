@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
@@ -13,6 +14,7 @@ import {
   type SimulationResult,
   simulate,
 } from '../../../lib/local/index.ts';
+import { simulateWithCheckers } from '../../proofs/simulation/checkers/simulate.ts';
 import { createQueueHandler, defineQueues } from '../../support/queues.ts';
 import { own } from '../../support/tables.ts';
 
@@ -121,29 +123,75 @@ describe('a simulation', () => {
     expect(result).toMatchObject({ kind: 'passed' });
   });
 
-  it.each<[string, () => string]>([
+  it('passes for jobs that read real files', async () => {
+    const copy = defineJob({
+      name: 'copy',
+      input: v.string(),
+      run: async (job) => (await readFile(job.input)).length,
+    });
+    const result = await simulate({
+      jobs: [copy],
+      seeds: 6,
+      async scenario({ jobs }) {
+        for (const key of ['package.json', 'LICENSE']) await jobs.submit(copy, { key, input: key });
+      },
+    });
+
+    expect(result).toMatchObject({ kind: 'passed' });
+  });
+
+  it.each([1, 2])('shows a failing run, even if only the first %i fail', async (failures) => {
+    let runs = 0;
+    const result = await simulatePayment(
+      definePayJob(() => {}),
+      {
+        async check() {
+          if (runs++ < failures) throw new Error('unpaid');
+        },
+      },
+    );
+
+    expect(result).toMatchObject({
+      reason: expect.stringMatching(/^unpaid/),
+      trace: expect.stringContaining('FAILED: unpaid'),
+    });
+  });
+
+  describe.each<[string, () => string]>([
     ['Math.random', () => String(Math.random())],
     ['Date', () => String(process.hrtime.bigint())],
     ['state from an earlier run', () => String(bank.charges.push('another'))],
-  ])('detects code that is not deterministic because it uses %s', async (_, getValue) => {
+  ])('of code that uses %s', (_, getValue) => {
     const lotteryJob = defineJob({
       name: 'draw',
       input: v.object({}),
       run: async () => ({ lot: getValue() }),
     });
-    const result = await simulate({
+    const settings: SimulateSettings = {
       jobs: [lotteryJob],
       seeds: 1,
-      async scenario({ jobs }) {
-        await jobs.submit(lotteryJob, { key: 'a', input: {} });
-      },
+      scenario: async ({ jobs }) => void (await jobs.submit(lotteryJob, { key: 'a', input: {} })),
+    };
+
+    it('passes if its check does', async () => {
+      expect(await simulate(settings)).toMatchObject({ kind: 'passed' });
     });
 
-    expect(result).toMatchObject({ kind: 'failed', seed: 1 });
-    expect(result).toMatchObject({
-      reason: expect.stringMatching(
-        /Math\.random.*Reset your state in scenario.*the row job#draw-.*"lot"/,
-      ),
+    it('reports a failed check first, and adds that it may not repeat', async () => {
+      const check = () => Promise.reject(new Error('no winner'));
+
+      expect(await simulate({ ...settings, check })).toMatchObject({
+        seed: 1,
+        reason: expect.stringMatching(
+          /^no winner\nThis run may not repeat.*Math\.random.*Reset your state in scenario.*the row job#draw-.*"lot"/,
+        ),
+      });
+    });
+
+    it('fails if it is one of our own, which must be deterministic', async () => {
+      expect(await simulateWithCheckers(settings)).toMatchObject({
+        reason: expect.stringMatching(/^This run may not repeat/),
+      });
     });
   });
 
@@ -161,7 +209,7 @@ describe('a simulation', () => {
     });
 
     expect(result).toMatchObject({ kind: 'passed' });
-    expect(durations).toEqual([minutes(5), minutes(5)]);
+    expect(durations).toEqual([minutes(5)]);
   });
 
   it('runs the consumers, queues and tables of the user', async () => {

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { formatDiagram, formatTrace } from '../../../lib/local/simulation/format-trace.ts';
 import { type Plan, planRun } from '../../../lib/local/simulation/plan.ts';
 import { formatFault } from '../../../lib/local/simulation/planned-fault.ts';
-import { runPlan, runPlanTwice } from '../../../lib/local/simulation/run.ts';
+import { runPlan } from '../../../lib/local/simulation/run.ts';
 import { shrinkPlan } from '../../../lib/local/simulation/simulate.ts';
 import {
   type Counts,
@@ -15,6 +15,7 @@ import {
 } from './coverage.ts';
 import { type Flags, parseFlags, usage } from './flags.ts';
 import { type Report, runSeeds } from './run-seeds.ts';
+import { runPlanTwice } from './run-twice.ts';
 import type { Action } from './scenario/actions.ts';
 import { scenario } from './scenario/scenario.ts';
 

@@ -2,7 +2,8 @@ import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { formatDiagram } from '../../../lib/local/simulation/format-trace.ts';
 import { type Plan, planRun } from '../../../lib/local/simulation/plan.ts';
-import { runPlanTwice, runSeed } from '../../../lib/local/simulation/run.ts';
+import { runPlan } from '../../../lib/local/simulation/run.ts';
+import { runPlanTwice } from './run-twice.ts';
 import type { Action } from './scenario/actions.ts';
 import { scenario } from './scenario/scenario.ts';
 
@@ -10,7 +11,7 @@ describe('the simulation of jobs, queues and consumers', () => {
   const firstSeeds = Array.from({ length: 40 }, (_, index) => index + 1);
 
   it.each(firstSeeds)('finds no violation with seed %i', async (seed) => {
-    expect((await runSeed(scenario, seed)).violation).toBeUndefined();
+    expect((await runPlanTwice(scenario, planRun(scenario, seed))).violation).toBeUndefined();
   });
 
   it.each(globSync('test/proofs/simulation/regressions/*.json'))(
@@ -29,7 +30,7 @@ describe('the simulation of jobs, queues and consumers', () => {
   });
 
   it('draws a run as a sequence diagram', async () => {
-    const { lines } = await runSeed(scenario, 1);
+    const { lines } = await runPlan(scenario, planRun(scenario, 1));
 
     expect(formatDiagram(lines)).toMatch(/^sequenceDiagram\n {2}participant P1 as outside\n/);
   });

@@ -12,7 +12,8 @@ const resultCounts =
     : new Map<string, number>();
 // Static imports would load lib/ before it can be instrumented.
 const { planRun } = await import('../../../lib/local/simulation/plan.ts');
-const { runPlan, runPlanTwice } = await import('../../../lib/local/simulation/run.ts');
+const { runPlan } = await import('../../../lib/local/simulation/run.ts');
+const { runPlanTwice } = await import('./run-twice.ts');
 const { scenario } = await import('./scenario/scenario.ts');
 
 const run = once ? runPlan : runPlanTwice;
