@@ -11,15 +11,22 @@ describe('"Read and write your tables"', () => {
 
   loadExample('pay-out.test.ts');
 
-  it('skips a late message, without a retry', async () => {
+  const sorted = { scanId: '1', status: 'sorted', at: 99 };
+  const loaded = { scanId: '2', status: 'loaded', at: 100 };
+  const delivered = { scanId: '3', status: 'delivered', at: 100 };
+
+  it.each([
+    ['skips a late message', [delivered, sorted]],
+    ['keeps the second of two scans with the same time', [sorted, loaded, delivered]],
+    ['ignores a scan that is sent again', [loaded, delivered, loaded]],
+  ])('%s, without a retry', async (_, sent) => {
     const { scans, parcels } = loadExample<{ scans: Queue; parcels: Table }>('scans.ts');
     await using local = await startLocal({ queues: [scans] });
 
-    for (const at of [2, 1])
-      await local.queue(scans).send({ id: 'a', status: `scan ${at}`, at }, { group: 'a' });
+    for (const scan of sent) await local.queue(scans).send({ id: 'a', ...scan }, { group: 'a' });
     await local.runUntilIdle();
 
-    expect(await local.tables.get(parcels, { id: 'a' })).toMatchObject({ status: 'scan 2' });
+    expect(await local.tables.get(parcels, { id: 'a' })).toMatchObject({ status: 'delivered' });
     expect(local.telemetry('message-failed')).toEqual([]);
   });
 
