@@ -66,6 +66,20 @@ describe('a read', () => {
   const store = createMemoryStore(createTestBackend().stream, [entries]);
   const tables = createTableReader({ store });
 
+  it('keeps to a range that is an instance of a class', async () => {
+    class Recent {
+      get gte() {
+        return 2;
+      }
+    }
+    const put = { kind: 'put', table: 'entries', when: [], fields: { secret: 'a' } } as const;
+    await store.commit([1, 2].map((n) => ({ ...put, key: { id: 'bob', n } })));
+
+    const rows = await tables.query(entries, { id: 'bob', n: new Recent() }).toArray();
+
+    expect(rows).toMatchObject([{ n: 2 }]);
+  });
+
   it('refuses a row that the schema refuses, without showing its values', async () => {
     const key = { id: 'ada', n: 1 };
     await store.commit([
