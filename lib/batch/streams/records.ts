@@ -12,7 +12,7 @@ import type {
 import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
-import { unmarshall } from '../../core/values/dynamodb-json.ts';
+import { parseOrRound, unmarshall } from '../../core/values/dynamodb-json.ts';
 import { parseNumber } from '../../core/values/dynamodb-number.ts';
 import type { Schema } from '../../core/values/schema.ts';
 import { type BodyParser, parseBody, validateBody } from '../parse-body.ts';
@@ -129,7 +129,9 @@ function parseDynamoDbEvent(event: DynamoDBStreamEvent): readonly StreamRecord<'
         source: eventSourceARN,
         // `streamHandler` has checked that there is a schema.
         parseBody: <Body>({ schema }: BodyParser<Body>) =>
-          validateBody(schema as Schema<unknown, Body>, readImages(record)),
+          parseOrRound(readImages(record), (body) =>
+            validateBody(schema as Schema<unknown, Body>, body),
+          ),
       };
     },
   );

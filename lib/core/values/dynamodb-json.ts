@@ -3,7 +3,7 @@ import {
   formatStoredNumber,
   isNumeric,
   isStorableNumber,
-  type LongDecimal,
+  LongDecimal,
   type Numeric,
   parseJsonNumber,
   parseNumber,
@@ -159,6 +159,27 @@ function unmarshallValue(value: AttributeValue, parse: ParseNumber): RowValue {
   if ('NS' in value) return new Set(value.NS.map(parse));
   if ('BS' in value) return new Set(value.BS.map(fromBase64));
   return null;
+}
+
+/**
+ * Parses a stored row. If that fails, parses it again with each {@link LongDecimal} rounded, as the AWS SDK reads it.
+ * DynamoDB adds exactly, so adding 3 * 1.1 to 100 stores 103.3000000000000003, which `z.number()` would refuse.
+ */
+export function parseOrRound<T>(row: unknown, parse: (row: unknown) => Promise<T>): Promise<T> {
+  let hasRounded = false;
+  function round(value: unknown): unknown {
+    if (typeof value !== 'object' || value === null || isBytes(value)) return value;
+    if (Array.isArray(value)) return value.map(round);
+    if (isSet(value)) return new Set([...value].map(round));
+    if (!(value instanceof LongDecimal)) return mapValues(toFields(value), round);
+    hasRounded = true;
+    return Number(value);
+  }
+  return parse(row).catch((error) => {
+    const rounded = round(row);
+    if (!hasRounded) throw error;
+    return parse(rounded);
+  });
 }
 
 /** Returns a row's size as DynamoDB counts it: names, values, 3 bytes per list or map, and 1 byte per element. */

@@ -4,6 +4,8 @@ import { fatal } from '../failures/failure.ts';
  * A decimal from DynamoDB with more digits than a JavaScript number can hold.
  *
  * `String(value)` has all its digits, and `Number(value)` rounds it. In a write it is stored as the same number.
+ * If your schema refuses a row that has any, it gets the row again with all of them rounded. `when` still compares
+ * the stored digits.
  */
 export class LongDecimal {
   /** The number in decimal notation, such as `0.12345678901234567890123`. */

@@ -14,7 +14,7 @@
 import { toFields } from '../../core/values/fields.ts';
 import { isPlainData } from '../../core/values/values.ts';
 import type { Table } from './define-table.ts';
-import { parseItem } from './items.ts';
+import { parseStoredRow } from './items.ts';
 
 /** The names that lead to an attribute, such as `['pages', '0', 'etag']`. */
 type Path = readonly string[];
@@ -31,7 +31,7 @@ export async function findErasedAttribute(
   stored: unknown,
   written: unknown,
 ): Promise<Path | undefined> {
-  const tryParse = (row: unknown) => parseItem(table, row, 'a row').catch(() => undefined);
+  const tryParse = (row: unknown) => parseStoredRow(table, row).catch(() => undefined);
   const parsed = await tryParse(stored);
   const unseen = listMissing(stored, written).filter((path) => !hasPath(parsed, path));
   for (const path of unseen.sort((a, b) => a.length - b.length).slice(0, maxProbes)) {
