@@ -1,14 +1,16 @@
-// Runs the config's `wrap` in `startLocal` and in `dev`.
+// Runs the config's `wrap` in `startLocal` and in `dev`, and checks its responses there and in generated entries.
 //
 // That function is written for AWS, as in `middy(createHandler(definition, onAws({ observe })))`. But each local worker
 // has a backend of its own. So while `wrap` runs, `createHandler` passes its call on to that worker.
 
 import type { Context, SQSEvent } from 'aws-lambda';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { fatal } from '../core/failures/failure.ts';
+import { describeShape } from '../batch/sqs-messages.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
 import type { Handler } from '../core/invocation/handler.ts';
 import { type Backend, type Observer, overrideBackend } from '../core/ports/backend.ts';
 import { combineObservers } from '../core/telemetry/compose.ts';
+import { toFields } from '../core/values/fields.ts';
 import type { Definition } from './definition.ts';
 
 /** The default export of the config's `wrap` file. It calls `createHandler`, and returns a Lambda handler. */
@@ -43,15 +45,8 @@ export function wrapLocally(
   Reflect.set(globalThis, creatorField, createLocalHandler);
   try {
     const handler = wrap(definition);
-    if (isCreated && typeof handler === 'function')
-      return async (event, context) => handler(event, context);
-    const problem = isCreated
-      ? `returned ${String(handler)} instead of a handler`
-      : 'returned without calling createHandler';
-    throw fatal(
-      'config-invalid',
-      `wrap ${problem}. Write it as (definition) => middy(createHandler(definition)), and do what is async in middleware`,
-    );
+    if (!isCreated) throw wrapFailure('returned without calling createHandler');
+    return requireBatchResponse(handler);
   } finally {
     Reflect.deleteProperty(globalThis, creatorField);
   }
@@ -67,6 +62,30 @@ function checkSameDefinition(given: Definition, passed: Definition): void {
     `wrap got ${names}, but passed another definition to createHandler. Pass on its argument, and list the definition that should run in the config`,
   );
 }
+
+/**
+ * Fails the invocation if middleware answers a batch without `batchItemFailures`. Lambda would take that for a success,
+ * and delete all messages. Other events, such as a warm-up, may get any response. Generated entries call this too.
+ */
+export function requireBatchResponse(handler: ReturnType<Wrap>): Handler<SQSEvent, unknown> {
+  if (typeof handler !== 'function') throw wrapFailure(`returned ${handler} instead of a handler`);
+  return async (event, context, ...rest) => {
+    // This comes first, because middleware may change the event.
+    const isBatch = event?.Records?.[0]?.eventSource === 'aws:sqs';
+    const response = await handler(event, context, ...rest);
+    if (!isBatch || Array.isArray(toFields(response)['batchItemFailures'])) return response;
+    throw fatal(
+      'response-invalid',
+      `the config's wrap must answer a batch with the list batchItemFailures, got ${describeShape(response)}. The messages stay in the queue. Remove middleware that answers errors, such as @middy/http-error-handler, and return the handler's response unchanged`,
+    );
+  };
+}
+
+const wrapFailure = (problem: string): Failure =>
+  fatal(
+    'config-invalid',
+    `wrap ${problem}. Write it as (definition) => middy(createHandler(definition)), and do what is async in middleware`,
+  );
 
 /** Returns `undefined` unless {@link wrapLocally} is running. */
 export function findLocalCreator(): CreateLocalHandler | undefined {

@@ -51,9 +51,9 @@ describe('a generated entry', () => {
 
     const { entries, schedulesEntry } = readProject(config);
 
-    expect(readEntry(entries['mail'])).toContain('import createHandler from "../wrap.ts";');
-    expect(readEntry(entries['mail'])).toContain('createHandler([definition1, definition2])');
-    expect(readEntry(entries['c'])).toContain('await startWorker(');
+    expect(readEntry(entries['mail'])).toContain('import wrap from "../wrap.ts";');
+    expect(readEntry(entries['mail'])).toContain('wrap([definition1, definition2])');
+    expect(readEntry(entries['c'])).toMatch(/await startWorker\(.*requireBatchResponse\(wrap\(/);
     expect(readEntry(schedulesEntry).match(/\w+\.ts(?=")/g)).toEqual(['schedules.ts', 'b.ts']);
   });
 

@@ -1,4 +1,5 @@
 import middy from '@middy/core';
+import httpErrorHandler from '@middy/http-error-handler';
 import type { Context } from 'aws-lambda';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
@@ -54,6 +55,31 @@ describe('a test with wrap', () => {
       expect(local.triggeredFaults()).toHaveLength(1);
       expect(await local.jobs.get(render, 'a')).toMatchObject({ output: 'key-1' });
       expect(secrets).toEqual(['key-1', 'key-1']);
+    },
+  );
+
+  it.each(['lambda', 'container'] as const)(
+    'loses no message, job or event if middleware answers an error, on %s',
+    async (runOn) => {
+      const handle = vi.fn(async () => {});
+      const edits = defineQueue({ name: 'edits', schema: z.null(), handle });
+      const index = defineConsumer({ name: 'index', events: render, handle });
+      const failing = new Set<Definition>([render, edits, index]);
+      const wrap = (definition: Definition) =>
+        addSecret(definition)
+          .before(() => {
+            if (failing.delete(definition)) throw new Error('the secret could not be read');
+          })
+          .use(httpErrorHandler({ logger: false }));
+      const config = { jobs: [render], queues: [edits], consumers: [index] };
+      await using local = await startLocal({ ...config, wrap, runOn });
+
+      await local.queue(edits).send(null, { group: 'a' });
+      await local.jobs.submit(render, request);
+      await local.runUntilIdle();
+
+      expect(failing.size).toBe(0);
+      expect(handle).toHaveBeenCalledTimes(2);
     },
   );
 

@@ -344,3 +344,25 @@ it('runs the middleware and the observer of wrap, and reloads its file', async (
   );
   expect(project.readLog()).toEqual(['new']);
 });
+
+it('fails the invocation if wrap drops the response', async () => {
+  const wrap = join(createFolder(), 'wrap.mjs');
+  writeFileSync(
+    wrap,
+    `import { createHandler } from 'lanekeeper/aws';
+    export default (definition) => {
+      const handler = createHandler(definition);
+      return async (event, context) => { await handler(event, context); };
+    };`,
+  );
+  await using project = await startProject(
+    `export default { queues: [${queueSource('orders', 'async handle() {}')}], wrap: ${JSON.stringify(wrap)} };`,
+  );
+
+  await project.send('orders.fifo', 'a');
+
+  await waitUntil(() => project.getEvents('invocation-failed').length > 0);
+  expect(project.getEvents('invocation-failed')[0]?.reason).toContain(
+    'batchItemFailures, got undefined',
+  );
+});
