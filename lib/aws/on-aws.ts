@@ -44,7 +44,7 @@ export function createSystemRandom(): Random {
  * function needs settings only for the services that it uses, and a test can import its file without any.
  *
  * If `LANEKEEPER_DEV` is set, it uses the services of `lanekeeper dev` instead, and never AWS. In a test, the clients
- * of `createJobs` and `createPostgres` use the environment of `startLocal` while that is open.
+ * of `createJobs`, `createTables` and `createPostgres` use the environment of `startLocal` while that is open.
  *
  * @throws Failure `setting-missing` or `setting-malformed` on the first use of a part that needs the setting
  * @example
