@@ -1,6 +1,6 @@
 import {
   aws_dynamodb as dynamodb,
-  type aws_iam as iam,
+  aws_iam as iam,
   aws_kms as kms,
   Stack,
   aws_s3 as s3,
@@ -12,18 +12,18 @@ import { Construct } from 'constructs';
 import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { assertRules } from '../core/resources/queue-limits.ts';
 import { toFields } from '../core/values/fields.ts';
-import { tryParseJson } from '../core/values/json.ts';
+import { mapValues, tryParseJson } from '../core/values/json.ts';
 import { formatEnvironment } from '../plan/environment.ts';
 import { grantEncryption } from './access/grants.ts';
 import { resolveAlias } from './access/keys.ts';
 import {
-  buildStorageEnvironment,
   type CallerResources,
-  checkJobNames,
+  checkNames,
   grantSubmit,
   type ILanekeeper,
   listEarlyTargets,
 } from './callers/callers.ts';
+import { GrantedTables } from './callers/granted-tables.ts';
 import { checkLanekeeperAttributes } from './checks/check-props.ts';
 import { addRules, listLocationRules } from './checks/existing-resources.ts';
 import type { LanekeeperAttributes } from './props.ts';
@@ -32,25 +32,27 @@ import type { LanekeeperAttributes } from './props.ts';
 export class ImportedLanekeeper extends Construct implements ILanekeeper {
   readonly #attributes: CallerResources;
   readonly #keys: readonly kms.IKey[];
+  readonly #isPlaceholder: boolean;
+  readonly #grantedTables = new GrantedTables();
 
   constructor(
     scope: Construct,
     id: string,
     attributes: LanekeeperAttributes,
-    keyArns: readonly string[] = [],
+    { keyArns = [], isPlaceholder = false }: Partial<ResourceNames> = {},
   ) {
     super(scope, id);
     checkLanekeeperAttributes(attributes);
     this.#attributes = attributes;
     this.#keys = keyArns.map((arn, index) => kms.Key.fromKeyArn(this, `Key${index}`, arn));
-    const { jobsTable } = attributes;
-    addRules(this, () =>
-      listLocationRules(this, 'jobsTable', { resource: jobsTable, arn: jobsTable.tableArn }),
-    );
+    this.#isPlaceholder = isPlaceholder;
+    const { jobsTable, tables } = attributes;
+    for (const [name, resource] of Object.entries({ ...tables, jobsTable }))
+      addRules(this, () => listLocationRules(this, name, { resource, arn: resource.tableArn }));
   }
 
   grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant {
-    if (jobs !== undefined) this.#checkNames(jobs);
+    if (jobs !== undefined) this.#checkJobs(jobs);
     for (const key of this.#keys) grantEncryption(grantee, key);
     // Another app's groups and limits are not known here, so these patterns match the lines of all.
     const lines = { group: '*', limit: '*', hasSchedules: false };
@@ -62,8 +64,8 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
   }
 
   /** Until CDK has read the parameter of `fromLookup`, no queue is known, so no name can be refused. */
-  #checkNames(jobs: readonly string[]): void {
-    checkJobNames(jobs);
+  #checkJobs(jobs: readonly string[]): void {
+    checkNames('jobs', jobs);
     const known = Object.keys(this.#attributes.queues);
     const unknown = jobs.find((name) => !known.includes(name));
     if (unknown === undefined || known.length === 0) return;
@@ -73,9 +75,25 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     );
   }
 
+  grantReadTables(grantee: iam.IGrantable, tables: readonly string[]): iam.Grant {
+    checkNames('tables', tables);
+    if (this.#isPlaceholder) return iam.Grant.drop(grantee, 'read tables');
+    const known = this.#attributes.tables ?? {};
+    const unknown = tables.find((name) => !Object.hasOwn(known, name));
+    if (unknown !== undefined)
+      throw fatal(
+        'setting-unknown',
+        `grantReadTables has "${unknown}", but ${this.node.path} knows ${Object.keys(known).join(', ') || 'no tables'}. Correct the name, add it to the tables of the attributes, or reset the lookup in cdk.context.json`,
+      );
+    const granted = Object.entries(known).filter(([name]) => tables.includes(name));
+    return this.#grantedTables.grant(grantee, Object.fromEntries(granted));
+  }
+
   submitEnvironment(): Record<string, string> {
-    const targets = listEarlyTargets(this.#attributes.queues) ?? {};
-    return { ...buildStorageEnvironment(this.#attributes), ...formatEnvironment({ targets }) };
+    const { jobsTable, bucket, queues } = this.#attributes;
+    const tables = this.#grantedTables.formatVariable(jobsTable);
+    const targets = listEarlyTargets(queues) ?? {};
+    return formatEnvironment({ bucket: bucket.bucketName, tables, targets });
   }
 }
 
@@ -86,6 +104,10 @@ interface ResourceNames {
   /** For each queue that callers send to, its name and its jobs. Field names would take room. */
   readonly queues: readonly (readonly [name: string, jobs: string[]])[];
   readonly keyArns: readonly string[];
+  /** The user's tables, by their names in `defineTable`. */
+  readonly tables?: Readonly<Record<string, readonly [name: string, keyArn?: string]>>;
+  /** Whether CDK has yet to read the parameter. */
+  readonly isPlaceholder?: boolean;
 }
 
 /** For the advanced tier, which SSM chooses above 4 KB (Systems Manager user guide, "Managing parameter tiers"). */
@@ -95,7 +117,7 @@ const maxParameterBytes = 8_192;
 export function createLookupParameter(
   scope: Construct,
   parameterName: string,
-  { jobsTable, bucket, queues, formerEncryptionKeys = [] }: CallerResources,
+  { jobsTable, bucket, queues, tables = {}, formerEncryptionKeys = [] }: CallerResources,
 ): void {
   const queueKeys = Object.values(queues).map((queue) => queue.encryptionMasterKey);
   const keys = [
@@ -112,12 +134,15 @@ export function createLookupParameter(
       return [queue.queueName, jobs];
     }),
     keyArns: [...new Set(keys.flatMap((key) => (key ? resolveAlias(key).keyArn : [])))],
+    tables: mapValues(tables, ({ tableName, encryptionKey: key }) =>
+      key ? [tableName, resolveAlias(key).keyArn] : [tableName],
+    ),
   };
   // A name that is not known yet counts as much as the longest name of a queue.
   const { length } = JSON.stringify(names, (_, value) =>
     typeof value === 'string' && Token.isUnresolved(value) ? 'x'.repeat(80) : value,
   );
-  const message = `the names of ${names.queues.length} queues may need ${length} bytes, but an SSM parameter holds ${maxParameterBytes}. Remove parameterName, and use Lanekeeper.fromAttributes`;
+  const message = `the names of ${Object.keys(tables).length} tables and ${names.queues.length} queues may need ${length} bytes, but an SSM parameter holds ${maxParameterBytes}. Remove parameterName, and use Lanekeeper.fromAttributes`;
   assertRules([{ holds: length <= maxParameterBytes, message }]);
 
   new ssm.StringParameter(scope, 'Parameter', {
@@ -141,24 +166,26 @@ export function lookUpLanekeeper(
     const queue = sqs.Queue.fromQueueArn(scope, `Queue-${resource}`, queueArn);
     for (const job of jobs) queues[job] = queue;
   }
+  const tables: Record<string, dynamodb.ITable> = {};
+  for (const [name, [tableName, keyArn]] of Object.entries(names.tables ?? {}))
+    tables[name] = dynamodb.Table.fromTableAttributes(scope, `Table-${name}`, {
+      tableName,
+      ...(keyArn && { encryptionKey: kms.Key.fromKeyArn(scope, `Key-${name}`, keyArn) }),
+    });
   const attributes = {
     jobsTable: dynamodb.Table.fromTableName(scope, 'Table', names.table),
     bucket: s3.Bucket.fromBucketName(scope, 'Bucket', names.bucket),
     queues,
+    tables,
   };
-  return new ImportedLanekeeper(scope, 'Default', attributes, names.keyArns);
+  return new ImportedLanekeeper(scope, 'Default', attributes, names);
 }
 
 function readNames(scope: Construct, parameterName: string): ResourceNames {
   const value = ssm.StringParameter.valueFromLookup(scope, parameterName);
   // CDK first runs the app with a placeholder, then reads the parameter and runs it again.
   if (value.startsWith('dummy-value-for-'))
-    return {
-      table: 'unknown',
-      bucket: 'unknown',
-      queues: [],
-      keyArns: [],
-    };
+    return { table: 'unknown', bucket: 'unknown', queues: [], keyArns: [], isPlaceholder: true };
   const names: unknown = tryParseJson(value);
   if (isResourceNames(names)) return names;
   throw settingFailure(

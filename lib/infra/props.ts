@@ -82,6 +82,8 @@ export interface LanekeeperAttributes {
   readonly bucket: s3.IBucket;
   /** The queue of each job that the caller uses, by the job's name. List a shared queue for each of its jobs. */
   readonly queues: Readonly<Record<string, sqs.IQueue>>;
+  /** The tables for `grantReadTables`, by their names in `defineTable`. @default none */
+  readonly tables?: Readonly<Record<string, HandlerTable>>;
 }
 
 /** Props of the `QueueFunction` construct. */
@@ -107,7 +109,7 @@ export interface SharedProps {
   readonly encryptionKey?: kms.IKey;
   /**
    * Keys that were the `encryptionKey` before. Objects and messages keep the key with which they were written, so the
-   * functions, and the roles of `grantWork` and `grantSubmit`, may decrypt with these too.
+   * functions, and the roles of `grantWork`, `grantSubmit` and `grantReadTables`, may decrypt with these too.
    * @default none
    */
   readonly formerEncryptionKeys?: readonly kms.IKey[];

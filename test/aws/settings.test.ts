@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { onAws } from '../../lib/aws/index.ts';
-import { createJobs, defineJob } from '../../lib/index.ts';
+import { createJobs, createTables, defineJob, defineTable } from '../../lib/index.ts';
 import { createQueueHandler } from '../support/queues.ts';
 
 const limits = {
@@ -82,4 +82,22 @@ it.each([
   await expect(createJobs(onAws()).submit(job, { key: 'a', input: null })).rejects.toThrow(
     'grantSubmit',
   );
+});
+
+it.each([
+  ['no variable', '', /LANEKEEPER_TABLES is not set.* grantReadTables/],
+  ['other tables', '{"jobs":"a"}', /no table "wallets" \(it has: jobs\).* grantReadTables/],
+])('a reader of tables with %s is told to call grantReadTables', async (_, variable, message) => {
+  vi.stubEnv('LANEKEEPER_TABLES', variable);
+  const wallets = defineTable({
+    name: 'wallets',
+    item: z.object({ id: z.string() }),
+    partitionKey: 'id',
+  });
+
+  const tables = createTables(onAws());
+
+  await expect(tables.get(wallets, { id: 'a' })).rejects.toThrow(message);
+  await expect(tables.query(wallets, { id: 'a' }).toArray()).rejects.toThrow(message);
+  await expect(tables.scan(wallets).toArray()).rejects.toThrow(message);
 });

@@ -66,7 +66,7 @@ export class DynamoStore implements Store {
     const advice =
       table === tables.jobs
         ? 'In your stack, pass the function to grantSubmit, or add the job to the uses of its definition'
-        : "Add it to the function's tables";
+        : 'In your stack, name it in grantReadTables, or add it to the uses of the definition. Without CDK, add it to LANEKEEPER_TABLES';
     throw unavailable(
       'table-unknown',
       `this function has no table "${table}" (it has: ${known}). ${advice}, and deploy again`,

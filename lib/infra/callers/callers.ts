@@ -7,20 +7,19 @@ import { isName } from '../../core/ids.ts';
 import { environmentVariables, tables, targets } from '../../core/resources/resources.ts';
 import { mapValues } from '../../core/values/json.ts';
 import { allowAllCalls, allowCalls } from '../../plan/access/job-access.ts';
-import { allowNamed, allowSends } from '../../plan/access/statements.ts';
+import { allowNamed, allowSends, type Statement } from '../../plan/access/statements.ts';
 import type { JobDescription } from '../../plan/config/project.ts';
-import { formatEnvironment } from '../../plan/environment.ts';
 import { wakeUpTargets } from '../../plan/postgres.ts';
 import { combineGrants } from '../access/grants.ts';
 import { type FormerKeys, grantFormerKeys } from '../access/keys.ts';
-import { grantStatements } from '../access/resources.ts';
+import { grantStatements, type Resources } from '../access/resources.ts';
 import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
 import { maxEntries, type Settings } from '../lambda/settings.ts';
 import type { LanekeeperAttributes } from '../props.ts';
 import { findLambdaQueue } from '../queues/lambda-queue.ts';
 import { readEnvironment } from '../template-values.ts';
 
-/** A `Lanekeeper` of this app or another, as the code that calls `createJobs` needs it. */
+/** A `Lanekeeper` of this app or another, as the code that calls `createJobs` or `createTables` needs it. */
 export interface ILanekeeper {
   /**
    * Lets a function or a role use `createJobs`. It may also send the jobs' messages, so that the jobs start sooner.
@@ -34,8 +33,19 @@ export interface ILanekeeper {
    */
   grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant;
   /**
-   * Returns the environment variables that `createJobs(onAws())` and `postgres.wake()` read, for a container or an
-   * imported function. Give its role `grantSubmit` or `grantWake` too, before or afterwards.
+   * Lets a function or a role read tables with `createTables`. It allows no write, and no read of an index.
+   *
+   * A function of this app also gets these tables in `LANEKEEPER_TABLES`, beside those of its other grants. For a
+   * container, `submitEnvironment` has them. A job, a queue or a consumer lists its tables in `uses` instead.
+   *
+   * @param tables - their names in `defineTable`, as in `['wallets']`
+   * @throws Failure `setting-unknown` for a table that no definition uses, and `settings-conflict` if the function
+   * has its own `LANEKEEPER_TABLES`, or another table of the same name
+   */
+  grantReadTables(grantee: iam.IGrantable, tables: readonly string[]): iam.Grant;
+  /**
+   * Returns the variables that `createJobs`, `createTables` and `postgres.wake()` need, for a container or an imported
+   * function. Give its role `grantSubmit`, `grantReadTables` or `grantWake` too, before or afterwards.
    */
   submitEnvironment(): Record<string, string>;
 }
@@ -48,12 +58,15 @@ export interface CallerResources extends LanekeeperAttributes, FormerKeys {
   readonly stored?: { readonly settings: Settings; readonly commandTargets: NameMap };
 }
 
-/** @throws Failure `setting-invalid` unless the argument of `grantSubmit` is a list of names */
-export function checkJobNames(names: readonly string[]): void {
-  if (Array.isArray(names) && names.length > 0 && names.every(isName)) return;
-  throw settingFailure(
-    `grantSubmit takes the names of jobs, as in ['export'], or none for all jobs, got ${JSON.stringify(names, ['name'])}`,
-  );
+/** @throws Failure `setting-invalid` unless the argument of a grant is a list of names */
+export function checkNames(kind: 'jobs' | 'tables', names: readonly string[]): void {
+  const isValid = kind === 'jobs' ? isName : (name: unknown) => typeof name === 'string';
+  if (Array.isArray(names) && names.length > 0 && names.every(isValid)) return;
+  const usage = {
+    jobs: "grantSubmit takes the names of jobs, as in ['export'], or none for all jobs",
+    tables: "grantReadTables takes the names of tables, as in ['wallets']",
+  };
+  throw settingFailure(`${usage[kind]}, got ${JSON.stringify(names, ['name'])}`);
 }
 
 export function grantSubmit(
@@ -71,15 +84,22 @@ export function grantSubmit(
     // This names each queue only once, so that 60 of them fit into the policy of an imported role.
     ...allowNamed(['sqs:SendMessage', 'sqs:GetQueueUrl'], 'queue', Object.keys(queues)),
   ];
-  const grants = grantStatements(grantee, statements, {
+  grantFormerKeys(grantee, resources);
+  return grantCaller(grantee, statements, {
     tables: { [tables.jobs]: jobsTable },
     bucket,
     queues: mapValues(queues, (queue) => ({ queue })),
   });
-  grantFormerKeys(grantee, resources);
+}
+
+export function grantCaller(
+  grantee: iam.IGrantable,
+  statements: readonly Statement[],
+  resources: Resources,
+): iam.Grant {
   const role = grantee.grantPrincipal;
   if (isImportedRole(role)) addRoleSizeCheck(role, role.stack);
-  return combineGrants(grants);
+  return combineGrants(grantStatements(grantee, statements, resources));
 }
 
 /** Returns the queues of these jobs. Without jobs, it returns all. */
@@ -103,11 +123,11 @@ export function grantWake(queue: sqs.IQueue, grantee: iam.IGrantable): iam.Grant
   owner?.addTargets({ [targets.postgres]: queue.queueArn });
   const statements = allowSends(wakeUpTargets, ['sqs:GetQueueUrl']);
   const queues = { [targets.postgres]: { queue } };
-  return combineGrants(grantStatements(grantee, statements, { queues }));
+  return grantCaller(grantee, statements, { queues });
 }
 
 /** Returns the function that the grantee is, or whose alias or version it is, unless that is imported. */
-function findFunction(grantee: iam.IGrantable): lambda.Function | undefined {
+export function findFunction(grantee: iam.IGrantable): lambda.Function | undefined {
   const isQualified = grantee instanceof lambda.QualifiedFunctionBase;
   const handler: unknown = isQualified ? grantee.lambda : grantee;
   return handler instanceof lambda.Function ? handler : undefined;
@@ -129,25 +149,37 @@ export function listEarlyTargets(queues: JobQueues): NameMap | undefined {
   return entries.length > maxEntries ? undefined : Object.fromEntries(entries);
 }
 
-export function buildStorageEnvironment(
-  { jobsTable, bucket }: LanekeeperAttributes,
-  otherTables: Readonly<Record<string, string>> = {},
-): Record<string, string> {
-  return formatEnvironment({
-    bucket: bucket.bucketName,
-    tables: { ...otherTables, [tables.jobs]: jobsTable.tableName },
-  });
+function addSubmitEnvironment(resources: CallerResources, handler: lambda.Function): void {
+  const { jobsTable, bucket } = resources;
+  checkVariable(handler, environmentVariables.bucket, bucket.bucketName);
+  handler.addEnvironment(environmentVariables.bucket, bucket.bucketName);
+  addTables(handler, { [tables.jobs]: jobsTable.tableName });
+  addEarlyTargets(resources, handler);
 }
 
-function addSubmitEnvironment(resources: CallerResources, handler: lambda.Function): void {
-  const handlerTables = findLambdaQueue(handler)?.tableNames;
-  for (const [name, value] of Object.entries(buildStorageEnvironment(resources, handlerTables))) {
-    const isExtended = handlerTables !== undefined && name === environmentVariables.tables;
-    if (!isExtended) checkVariable(handler, name, value);
-    handler.addEnvironment(name, value);
-  }
-  addEarlyTargets(resources, handler);
+/** Adds to a function's `LANEKEEPER_TABLES`, which keeps the tables of its `uses` and of earlier grants. */
+export function addTables(handler: lambda.Function, added: NameMap): void {
+  const owner =
+    handler.node.children.find((child) => child instanceof CallerTables) ??
+    new CallerTables(handler, 'LanekeeperTables');
+  const ofUses = findLambdaQueue(handler)?.tableNames;
+  const known = owner.names ?? ofUses ?? added;
+  if (!ofUses) checkVariable(handler, environmentVariables.tables, JSON.stringify(known));
+  const names = { ...known, ...added };
+  const replaced = Object.keys(known).find((name) => known[name] !== names[name]);
+  if (replaced)
+    throw fatal(
+      'settings-conflict',
+      `${handler.node.path} already has the table "${replaced}" of another Lanekeeper. Use a separate function for each`,
+    );
+  owner.names = names;
+  handler.addEnvironment(environmentVariables.tables, JSON.stringify(names));
   addQuotaChecks(handler);
+}
+
+/** Remembers the tables of a function between grants. */
+class CallerTables extends Construct {
+  names: NameMap | undefined;
 }
 
 /** Targets that the user has set stay as they are, because jobs also start without early sends. */
@@ -198,6 +230,6 @@ function checkVariable(handler: lambda.Function, name: string, value: string): v
     return;
   throw fatal(
     'settings-conflict',
-    `${handler.node.path} already has another ${name}, which grantSubmit would replace. Remove the variable`,
+    `${handler.node.path} already has another ${name}, which this grant would replace. Remove the variable`,
   );
 }

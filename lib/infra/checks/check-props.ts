@@ -211,7 +211,12 @@ export function checkQueueFunctionProps(props: QueueFunctionProps): void {
 }
 
 export function checkLanekeeperAttributes(attributes: LanekeeperAttributes): void {
-  const names: SettingNames<LanekeeperAttributes> = { jobsTable: true, bucket: true, queues: true };
+  const names: SettingNames<LanekeeperAttributes> = {
+    jobsTable: true,
+    bucket: true,
+    queues: true,
+    tables: true,
+  };
   checkPropNames('', attributes, names);
   const { jobsTable, bucket, queues } = attributes;
   if (jobsTable && bucket && queues) return;

@@ -225,7 +225,10 @@ export class MemoryStore implements Store {
     const table = this.#tables.get(name);
     if (table !== undefined) return table;
     const names = [...this.#tables.keys()].join(', ');
-    throw unavailable('table-unknown', `table "${name}" does not exist. Use one of: ${names}`);
+    throw unavailable(
+      'table-unknown',
+      `table "${name}" does not exist. Add it to the uses of a job, a queue or a consumer, or use one of: ${names}`,
+    );
   }
 }
 

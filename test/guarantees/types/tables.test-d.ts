@@ -1,6 +1,9 @@
 import { expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
+import { onAws } from '../../../lib/aws/index.ts';
 import {
+  type Cursor,
+  createTables,
   defineTable,
   deltaProjection,
   type QueueContext,
@@ -60,4 +63,22 @@ it('checks the keys of a delta projection', () => {
   });
   // @ts-expect-error the sort key is missing
   deltaProjection({ ...delta, change: () => ({ kind: 'add', key: { PK: 'a' }, add: { n: 1 } }) });
+});
+
+it('gives createTables the typed reads of every table, and no writes', () => {
+  const item = z.object({ id: z.string(), cents: z.number().default(0) });
+  const wallets = defineTable({ name: 'wallets', item, partitionKey: 'id' });
+  type Wallet = { id: string; cents: number };
+  const tables = createTables(onAws());
+
+  expectTypeOf(tables.get(wallets, { id: 'a' })).toEqualTypeOf<Promise<Wallet | undefined>>();
+  expectTypeOf(tables.query(wallets, { id: 'a' })).toEqualTypeOf<Cursor<Wallet>>();
+  expectTypeOf(tables.scan(wallets.readOnly)).toEqualTypeOf<Cursor<Wallet>>();
+  expectTypeOf<keyof typeof tables>().toEqualTypeOf<'get' | 'query' | 'scan'>();
+  // @ts-expect-error orderId is a number
+  void tables.get(orders, { orderId: '7' });
+  // @ts-expect-error the sort key is missing
+  void tables.get(shop, { PK: 'a' });
+  // @ts-expect-error a name is no table
+  tables.scan('wallets');
 });

@@ -54,17 +54,18 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
     },
     monitoring: true,
   });
-  const createCaller = (id: string) =>
+  const createCaller = (id: string, file = 'api') =>
     new nodejs.NodejsFunction(stack, id, {
       role: createRole(stack, `${id}Role`),
       runtime: lambda.Runtime.NODEJS_24_X,
-      entry: 'test/project/aws-rules/shop/api.ts',
+      entry: `test/project/aws-rules/shop/${file}.ts`,
       timeout: Duration.minutes(4),
     });
   const [api, caller] = [createCaller('Api'), createCaller('Caller')];
   lanekeeper.grantSubmit(api, ['label', 'chore']);
   lanekeeper.grantSubmit(caller);
   lanekeeper.grantWake(api);
+  lanekeeper.grantReadTables(createCaller('Reader', 'reader'), ['prices']);
   return stack;
 }
 
@@ -88,6 +89,7 @@ export async function runShop(account: Account): Promise<void> {
   await Promise.all([
     account.invoke('Api', '"of-api"'),
     account.invoke('Caller', '"of-caller"'),
+    account.invoke('Reader', '"a"'),
     // These become dead letters.
     backend.sender.send('queue-returns', [
       { id: '1', groupId: parseGroupId('a'), body: '"large"' },

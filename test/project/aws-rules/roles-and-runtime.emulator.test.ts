@@ -88,7 +88,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     );
   });
 
-  it('refuses what no uses and no grantSubmit lists', async () => {
+  it('refuses what no uses and no grant lists', async () => {
     const tables = JSON.parse(
       account.functions.get('Joborder')?.variables['LANEKEEPER_TABLES'] ?? '',
     );
@@ -99,7 +99,9 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     });
     const row = (job: string) => jobRowKey(createJobId(job, 'a')).pk;
     const rules = [
-      [on('GetItem', 'prices'), 'Joborder'],
+      [on('GetItem', 'prices'), 'Joborder Reader'],
+      [on('GetItem', 'stock'), 'Joborder Queuewebhooks'],
+      [on('BatchWriteItem', 'prices'), ''],
       [on('PutItem', 'prices'), ''],
       [on('UpdateItem', 'prices'), ''],
       [on('DeleteItem', 'prices'), ''],

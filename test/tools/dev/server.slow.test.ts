@@ -9,7 +9,7 @@ import { encode, readVersion } from '../../../lib/aws/dev-client/encoding.ts';
 import { onAws } from '../../../lib/aws/index.ts';
 import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
 import { addDuration, minutes } from '../../../lib/core/time.ts';
-import { createJobs, defineJob } from '../../../lib/index.ts';
+import { createJobs, createTables, defineJob, defineTable } from '../../../lib/index.ts';
 import { planQueue } from '../../../lib/plan/topology.ts';
 import { drainQueue } from '../../local/queues.ts';
 import { collect } from '../../support/collect.ts';
@@ -69,6 +69,19 @@ describe('onAws() with LANEKEEPER_DEV', () => {
     await expect(jobs.submit(job, { key: 'second', input: null })).rejects.toThrow(
       /^lanekeeper dev doesn't answer at 127\.0\.0\.1:\d+\. Start it with/,
     );
+  });
+
+  it('gives createTables the rows of dev', async () => {
+    const item = v.object({ pk: v.string(), sk: v.string() });
+    const own = defineTable({ name: 'own', item, partitionKey: 'pk', sortKey: 'sk' });
+    const row = { pk: 'ada', sk: 'a' };
+    await services.store.commit([{ kind: 'put', table: 'own', key: row, fields: {}, when: [] }]);
+
+    const tables = createTables(openBackend(services.url));
+
+    expect(await tables.get(own, row)).toEqual(row);
+    expect(await tables.query(own, { pk: 'ada' }).toArray()).toEqual([row]);
+    expect(await tables.scan(own).toArray()).toContainEqual(row);
   });
 
   it('reads a partition of several pages', async () => {

@@ -1,0 +1,29 @@
+import { type aws_iam as iam, Lazy } from 'aws-cdk-lib';
+import type { NameMap } from '../../aws/settings.ts';
+import { tables } from '../../core/resources/resources.ts';
+import { mapValues } from '../../core/values/json.ts';
+import { allowUserTable } from '../../plan/access/statements.ts';
+import type { HandlerTable } from '../props.ts';
+import { addTables, findFunction, grantCaller } from './callers.ts';
+
+/** Grants the reads of `createTables`, and remembers the tables that a container's `LANEKEEPER_TABLES` must name. */
+export class GrantedTables {
+  /** Those of functions are left out, because a container in another stack imports each table that it names. */
+  #ofRoles: NameMap = {};
+
+  grant(grantee: iam.IGrantable, granted: Readonly<Record<string, HandlerTable>>): iam.Grant {
+    const names = mapValues(granted, ({ tableName }) => tableName);
+    const handler = findFunction(grantee);
+    if (handler) addTables(handler, names);
+    else this.#ofRoles = { ...this.#ofRoles, ...names };
+    const statements = Object.keys(granted).map((name) => allowUserTable(name, 'read'));
+    return grantCaller(grantee, statements, { tables: granted });
+  }
+
+  /** CDK fills in the value during synthesis, when it knows all grants. */
+  formatVariable(jobsTable: HandlerTable | undefined): string {
+    return Lazy.uncachedString({
+      produce: () => JSON.stringify({ [tables.jobs]: jobsTable?.tableName, ...this.#ofRoles }),
+    });
+  }
+}
