@@ -4,9 +4,7 @@ import { isErrored, isReadable, Readable } from 'node:stream';
 import type { Candidate } from '../../batch/answers.ts';
 import { isOwnOutage } from '../../core/failures/classify-own-error.ts';
 import { fatal } from '../../core/failures/failure.ts';
-import type { Watched } from '../../core/invocation/call.ts';
 import { checkContentType, formatDisposition } from '../../core/ports/bucket.ts';
-import type { Clock } from '../../core/ports/clock.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { milliseconds } from '../../core/time.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
@@ -28,6 +26,9 @@ interface Writer {
  *
  * So we read on and discard the chunks, until the code awaits the upload. If we ended the attempt instead, the code
  * would run on beside its own retry.
+ *
+ * `Promise.all([upload, fill()])` awaits the upload from the start, and its error would leave `fill` running in the
+ * same way. So in an outage, the upload of a writable stream fails only once that stream has ended.
  */
 export function writeFile(
   { attempt, steps: { requests } }: Writer,
@@ -45,18 +46,17 @@ export function writeFile(
   if (!isStream(data)) return requests.add(requests.finishBeforeWaiting(upload(data)));
 
   const source = watchStream(data);
-  const mayStillBeFilled = () => !uploading.isAwaited && attempt.isOpen();
+  async function fail(error: Error): Promise<never> {
+    if (!source.hasEnded && isOwnOutage(error)) {
+      // The time may be up before the code gets this error. The outage must cost no attempt then either.
+      attempt.context.ownRequests.markTimeUsedUp();
+      if (source.isWritable) await discardChunks(attempt, source);
+    }
+    void discardChunks(attempt, source, () => uploading.isAwaited).then(() => source.close(error));
+    throw error;
+  }
   // A generator may call `job.sleep`. If that waited for the upload, as with `finishBeforeWaiting`, neither would end.
-  const uploading: Watched<Candidate> = requests.add(
-    upload(source).catch((error: Error) => {
-      // The time may be up before the code gets to this error. The outage must cost no attempt then either.
-      if (!source.hasEnded && isOwnOutage(error)) attempt.context.ownRequests.markTimeUsedUp();
-      void discardChunks(source, attempt.backend.clock, mayStillBeFilled).then(() =>
-        source.close(error),
-      );
-      throw error;
-    }),
-  );
+  const uploading = requests.add(upload(source).catch(fail));
   return uploading;
 }
 
@@ -67,6 +67,7 @@ const isStream = (data: unknown): data is AsyncIterable<Bytes> =>
 interface Source extends AsyncIterable<Bytes> {
   /** Whether the stream has given its last chunk, or has thrown an error of its own. */
   readonly hasEnded: boolean;
+  readonly isWritable: boolean;
   /** A `pipeline` or a `pipeTo` that fills the stream then throws this error. */
   close(error: Error): void;
 }
@@ -74,7 +75,8 @@ interface Source extends AsyncIterable<Bytes> {
 function watchStream(stream: AsyncIterable<Bytes>): Source {
   const chunks = read();
   const next = () => chunks.next();
-  const source = { hasEnded: false, close, [Symbol.asyncIterator]: () => ({ next }) };
+  const isWritable = 'write' in stream;
+  const source = { hasEnded: false, isWritable, close, [Symbol.asyncIterator]: () => ({ next }) };
   async function* read(): AsyncGenerator<Bytes> {
     try {
       requireAllBytes(stream as Readable);
@@ -89,7 +91,7 @@ function watchStream(stream: AsyncIterable<Bytes>): Source {
     if (source.hasEnded) return;
     if ('emit' in stream) surviveErrorEvent(stream as Readable & typeof stream);
     // Only writable streams get the error, since an HTTP response would emit it on its request.
-    if ('write' in stream) (stream as Readable & typeof stream).destroy(error);
+    if (isWritable) (stream as Readable & typeof stream).destroy(error);
     // A web stream takes the argument as its reason. We don't wait, because a stalled source never answers.
     chunks.return(error).catch(() => {});
   }
@@ -100,15 +102,19 @@ function watchStream(stream: AsyncIterable<Bytes>): Source {
  * Reads about as fast as S3 would: it pauses for a millisecond after 64 KiB or 64 chunks. Otherwise a source that is
  * always ready would keep all timers from firing, including the job's timeout.
  */
-async function discardChunks(source: Source, clock: Clock, goesOn: () => boolean): Promise<void> {
+async function discardChunks(
+  attempt: AttemptState,
+  source: Source,
+  mayStop = () => false,
+): Promise<void> {
   const chunks = source[Symbol.asyncIterator]();
   let kibibytes = 0;
-  while (!source.hasEnded && goesOn()) {
+  while (!source.hasEnded && attempt.isOpen() && !mayStop()) {
     const chunk = await chunks.next().catch(() => undefined);
     kibibytes += Math.ceil((chunk?.value?.length || 1) / 1024);
     if (kibibytes < 64) continue;
     kibibytes = 0;
-    await clock.sleep(milliseconds(1));
+    await attempt.backend.clock.sleep(milliseconds(1));
   }
 }
 

@@ -158,37 +158,47 @@ describe('a job that is still filling its stream', () => {
 describe('code whose upload has failed', () => {
   const request = { key: 'a', input: null };
 
-  it.each(['lambda', 'container'] as const)('never runs beside its retry on %s', async (runOn) => {
-    const mailed: number[] = [];
-    const mailing = defineJob({
-      name: 'mailing',
-      input: z.null(),
-      runOn,
-      timeout: minutes(10),
-      async run(job) {
-        const report = new PassThrough();
-        const upload = job.writeFile('report.csv', report, csv);
-        for (let customer = 0; customer < 200; customer++) {
-          if (!mailed.includes(customer)) await sendMail(customer);
-          report.write('sent\n');
-        }
-        report.end();
-        return job.complete({ file: await upload });
-      },
-    });
-    await using local = await startLocal({ jobs: [mailing] });
-    async function sendMail(customer: number): Promise<void> {
-      await local.clock.sleep(seconds(1));
-      mailed.push(customer);
-    }
-    local.faults.outage('s3', minutes(2));
+  it.each([
+    ['lambda', 'in turn'],
+    ['container', 'in turn'],
+    ['container', 'together'],
+  ] as const)(
+    'never runs beside its retry on %s, if it awaits its loop and the upload %s',
+    async (runOn, how) => {
+      const mailed: number[] = [];
+      const mailing = defineJob({
+        name: 'mailing',
+        input: z.null(),
+        runOn,
+        timeout: minutes(10),
+        async run(job) {
+          const report = new PassThrough();
+          const upload = job.writeFile('report.csv', report, csv);
+          async function fill(): Promise<void> {
+            for (let customer = 0; customer < 200; customer++) {
+              if (!mailed.includes(customer)) await sendMail(customer);
+              report.write('sent\n');
+            }
+            report.end();
+          }
+          await Promise.all([fill(), how === 'together' && upload]);
+          return job.complete({ file: await upload });
+        },
+      });
+      await using local = await startLocal({ jobs: [mailing] });
+      async function sendMail(customer: number): Promise<void> {
+        await local.clock.sleep(seconds(1));
+        mailed.push(customer);
+      }
+      local.faults.outage('s3', minutes(2));
 
-    await local.jobs.submit(mailing, request);
-    await local.runUntilIdle();
+      await local.jobs.submit(mailing, request);
+      await local.runUntilIdle();
 
-    expect(mailed).toHaveLength(200);
-    expect(await local.jobs.get(mailing, 'a')).toMatchObject({ file: { size: 1_000 } });
-  });
+      expect(mailed).toHaveLength(200);
+      expect(await local.jobs.get(mailing, 'a')).toMatchObject({ file: { size: 1_000 } });
+    },
+  );
 
   it('can catch the error of an optional file in a step, which then runs once', async () => {
     let mails = 0;
