@@ -13,6 +13,7 @@ import type { TimeDriver } from './time/time-driver.ts';
 export function createLocalJobs(parts: LocalParts, driver: TimeDriver | undefined): JobClient {
   const { backend } = parts;
   const jobs = createJobs(backend);
+  const { wait, erase } = driver ? createAdvancingClient(backend, driver) : jobs;
   const ifStarted =
     <Rest extends unknown[], Result>(submit: (job: Job, ...rest: Rest) => Promise<Result>) =>
     async (job: Job, ...rest: Rest) => {
@@ -23,7 +24,8 @@ export function createLocalJobs(parts: LocalParts, driver: TimeDriver | undefine
     ...jobs,
     submit: ifStarted(jobs.submit<Job>),
     submitMany: ifStarted(jobs.submitMany<Job>),
-    wait: driver ? createAdvancingWait(backend, driver) : jobs.wait,
+    wait,
+    erase,
   } as JobClient;
 }
 
@@ -33,9 +35,9 @@ export function requireStarted({ topology }: LocalParts, name: string): void {
   throw fatal('job-unknown', `job "${name}" was not started. Add it to the jobs of startLocal`);
 }
 
-/** Nothing would happen while `jobs.wait` sleeps on a manual clock, so it advances that clock instead. */
-function createAdvancingWait(backend: Backend, driver: TimeDriver): JobClient['wait'] {
+/** Nothing would happen while a method sleeps on a manual clock, so this client advances that clock instead. */
+function createAdvancingClient(backend: Backend, driver: TimeDriver): JobClient {
   const sleep: Clock['sleep'] = (duration) =>
     findCallingSandbox() ? backend.clock.sleep(duration) : driver.advance(duration);
-  return createJobs({ ...backend, clock: { ...backend.clock, sleep } }).wait;
+  return createJobs({ ...backend, clock: { ...backend.clock, sleep } });
 }

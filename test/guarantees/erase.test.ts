@@ -78,6 +78,25 @@ describe('jobs.erase', () => {
     await expect(local.jobs.erase(render, 'a')).rejects.toMatchObject({ code: 'job-unfinished' });
   });
 
+  it('works right after a cancel', async () => {
+    await using local = await startLocal({ jobs: [render] });
+    await local.jobs.submit(render, { ...request, startAt: new Date('2026-02-01') });
+
+    await local.jobs.cancel(render, 'a');
+    await local.jobs.erase(render, 'a');
+
+    expect(local.events(render)).toMatchObject([{ type: 'render.cancelled' }]);
+    expect(await local.jobs.get(render, 'a')).toMatchObject({ status: 'erased' });
+  });
+
+  it('refuses a key that is no text, instead of finding no job', async () => {
+    await using local = await startLocal({ jobs: [render] });
+
+    const erasing = local.jobs.erase(render, request as never);
+
+    await expect(erasing).rejects.toMatchObject({ code: 'job-key-invalid' });
+  });
+
   it('lets a consumer wait until its own event is marked as published', async () => {
     const consumers = [defineTidy(render, [render])];
     await using local = await startLocal({ jobs: [render], consumers });

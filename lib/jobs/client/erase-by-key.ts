@@ -1,0 +1,45 @@
+// `jobs.erase`. It changes only the job's row. The command line also deletes objects, with maintenance/erase.ts.
+
+import { isFailure } from '../../core/failures/failure.ts';
+import { checkKeyText } from '../../core/ids.ts';
+import { parseJobName } from '../../core/resources/resources.ts';
+import { milliseconds } from '../../core/time.ts';
+import type { Engine } from '../engine/engine.ts';
+import type { Job } from '../job.ts';
+import { createJobId, type JobRow } from '../row/job-row.ts';
+import { type Permissions, requireUse } from '../tables/uses.ts';
+import { changeJob } from './operator-actions.ts';
+
+const action = { kind: 'erase', reason: 'called jobs.erase', delaysCleanup: true } as const;
+
+/** Code often erases a job that it has just cancelled or waited for. These give the relay time to publish its event. */
+const maxTries = 5;
+const pause = milliseconds(500);
+
+export async function eraseByKey(
+  engine: Engine,
+  permissions: Permissions | undefined,
+  { name }: Job,
+  key: string,
+): Promise<void> {
+  // A missing job is no error here, so a key such as `undefined` would go unnoticed.
+  const id = createJobId(name, checkKeyText(key, 'job-key-invalid', 'a job key'));
+  const check = (job?: JobRow) => requireParentInUses(permissions, job);
+  for (let tries = 1; ; tries++)
+    try {
+      const { job } = await changeJob(engine, id, action, check);
+      // A failed job that keeps notifications is only cancelled at first, and needs another try.
+      if (job === undefined || job.erasedAt !== undefined) return;
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'events-unpublished' || tries >= maxTries)
+        throw error;
+      await engine.clock.sleep(pause);
+    }
+}
+
+/** Erasing a child reads the row of its parent, which IAM allows only for the jobs in `uses`. */
+function requireParentInUses(permissions: Permissions | undefined, job: JobRow | undefined): void {
+  if (permissions === undefined || job?.parent === undefined || job.erasedAt !== undefined) return;
+  const owner = `to erase job ${job.id}, lanekeeper must read its parent, but ${permissions.owner}`;
+  requireUse({ ...permissions, owner }, { kind: 'job', name: parseJobName(job.parent.id) });
+}
