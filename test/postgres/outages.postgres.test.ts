@@ -9,7 +9,7 @@ import { createPostgres, fromPg } from 'lanekeeper/postgres';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { classifyError } from '../../lib/core/failures/classify-error.ts';
 import { serverClients } from './support/clients.ts';
-import { createDatabase, openPool } from './support/database.ts';
+import { createDatabase, openPool, putBehindPgBouncer } from './support/database.ts';
 import { drainTexts } from './support/relay.ts';
 import { createShop, Note, shopSchema, writeEffect } from './support/shop.ts';
 
@@ -92,6 +92,22 @@ describe.each(Object.entries(serverClients))('with %s, a message', (_, open) => 
     // The first error may be that of the lost connection.
     await expect.poll(begin, { timeout: 60_000 }).toBe('begun');
     expect(connect).toHaveBeenCalledTimes(2);
+  });
+
+  it('waits while PgBouncer refuses its password, which makes connect run again', async () => {
+    const url = await putBehindPgBouncer((await createDatabase(shopSchema)).url);
+    const passwords = ['old', 'old', 'right'];
+    const connect = async () =>
+      (await open(url.replace('postgres@', `app:${passwords.shift()}@`))).adapter;
+    const postgres = createPostgres({ connect }, onAws());
+
+    await expectAction(
+      'wait',
+      postgres.transaction(async () => {}),
+    );
+    await expect(drainTexts(postgres)).rejects.toThrow('authentication failed');
+
+    expect(await postgres.transaction(async () => 'begun')).toBe('begun');
   });
 
   it('waits after a failover or a conflict, in a statement or in the commit, but fails for its own mistakes', async () => {
@@ -185,6 +201,20 @@ it('takes an error of TLS for an outage, and opens no second pool for it', async
       action: 'wait',
       message: expect.stringContaining('SSL'),
     });
+  expect(connect).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['an overload of PgBouncer', { code: '08P01', message: 'query_wait_timeout' }],
+  ['a login that another system refuses', { message: 'SASL authentication failed' }],
+])('opens no second pool for %s', async (_, error) => {
+  const { pool } = await createDatabase(shopSchema);
+  const connect = vi.fn(() => fromPg(pool));
+  const postgres = createPostgres({ connect }, onAws());
+
+  await expect(postgres.transaction(() => Promise.reject(error))).rejects.toBe(error);
+  await postgres.transaction(async () => {});
+
   expect(connect).toHaveBeenCalledOnce();
 });
 

@@ -5,9 +5,13 @@ import { fromPg, postgresSchema } from 'lanekeeper/postgres';
 import type { Pool, PoolClient } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
-import { createDatabase, openPool, waitForBlockedSessions } from './support/database.ts';
+import {
+  createDatabase,
+  openPool,
+  putBehindPgBouncer,
+  waitForBlockedSessions,
+} from './support/database.ts';
 import { drainOutbox, drainTexts, readTexts } from './support/relay.ts';
-import { startPgBouncer } from './support/server.ts';
 import { createShop, Note, shopSchema, textsOf, writeEffect } from './support/shop.ts';
 
 async function openShop() {
@@ -322,10 +326,8 @@ describe('a consumer', () => {
 
 describe('behind PgBouncer in transaction mode', () => {
   it('producers, three relays and a consumer keep the order, lose nothing and leave no lock', async () => {
-    const { url, name, pool, readEffects } = await openShop();
-    const bouncer = await startPgBouncer(url);
-    onTestFinished(() => bouncer.stop());
-    const shop = connectShop(openPool(new URL(name, bouncer.url).href));
+    const { url, pool, readEffects } = await openShop();
+    const shop = connectShop(openPool(await putBehindPgBouncer(url)));
     const deliver = createConsumer(shop, writeEffect);
     const groups = range(8);
     const listTexts = (group: string) => range(25).map((number) => `${group}/${number}`);

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Pool, type PoolConfig } from 'pg';
 import { onTestFinished, vi } from 'vitest';
-import { runSql } from './server.ts';
+import { runSql, startPgBouncer } from './server.ts';
 
 export interface TestDatabase {
   readonly name: string;
@@ -21,6 +21,13 @@ export async function createDatabase(sql = ''): Promise<TestDatabase> {
   onTestFinished(() => runSql(serverUrl, `drop database ${name} with (force)`));
   await pool.query(sql);
   return { name, url, pool };
+}
+
+/** Starts PgBouncer for the current test, and returns the URL that leads through it to the same database. */
+export async function putBehindPgBouncer(url: string): Promise<string> {
+  const bouncer = await startPgBouncer(url);
+  onTestFinished(() => bouncer.stop());
+  return new URL(new URL(url).pathname, bouncer.url).href;
 }
 
 /** Opens a pool that is closed after the current test. It survives the loss of its connections. */

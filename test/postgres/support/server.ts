@@ -57,10 +57,18 @@ export async function startServer(
   return runServer(findProgram('postgres'), ['-D', data, ...options], folder, port);
 }
 
-/** Starts PgBouncer in transaction mode, with 4 connections to each database of the server at `serverUrl`. */
+/**
+ * Starts PgBouncer in transaction mode, with 4 connections to each database of the server at `serverUrl`. Only the user
+ * `app` needs a password, which is `right`.
+ */
 export async function startPgBouncer(serverUrl: string): Promise<Server> {
   const [folder, port] = [createFolder(), await findFreePort()];
   const config = join(folder, 'pgbouncer.ini');
+  writeFileSync(join(folder, 'users'), '"postgres" ""\n"app" "right"\n');
+  writeFileSync(
+    join(folder, 'hba'),
+    'host all app 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1/32 trust\n',
+  );
   const lines = [
     '[databases]',
     `* = host=127.0.0.1 port=${new URL(serverUrl).port} user=postgres`,
@@ -68,7 +76,9 @@ export async function startPgBouncer(serverUrl: string): Promise<Server> {
     'listen_addr = 127.0.0.1',
     `listen_port = ${port}`,
     'unix_socket_dir =',
-    'auth_type = any',
+    'auth_type = hba',
+    'auth_hba_file = hba',
+    'auth_file = users',
     'pool_mode = transaction',
     'default_pool_size = 4',
     // Each transaction gets another connection than the one before, so nothing can rely on a session.
