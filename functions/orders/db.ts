@@ -9,9 +9,8 @@ const secrets = new SecretsManagerClient();
 /** `pg` reads PGHOST, PGPORT, PGUSER, PGDATABASE and PGSSLMODE. Without a secret, it also reads PGPASSWORD. */
 export const pool = new Pool({
   max: 2,
-  // After a failover, a connection may never answer. It must not keep its place in the pool.
+  // After a failover, a new connection may never answer.
   connectionTimeoutMillis: 10_000,
-  query_timeout: 10_000,
   // `pg` calls this for each new connection, so a rotated password needs no restart.
   password: secretArn ? fetchPassword : undefined,
 });

@@ -35,7 +35,10 @@ export class Inbox<Tx> {
   readonly #transactions: Transactions<Tx>;
   /** The consumer of events that uses each name of the inbox. */
   readonly #owners = new Map<string, string>();
-  #count = 0;
+  /** The numbers of the runs that are inside their transaction. `enter` refuses what any other run has left open. */
+  readonly #running = new Set<number>();
+  #runCount = 0;
+  #commitCount = 0;
 
   constructor(database: Database<Tx>, transactions: Transactions<Tx>) {
     this.#database = database;
@@ -68,10 +71,13 @@ export class Inbox<Tx> {
   ): Promise<string | undefined> {
     const database = this.#database;
     const key = { consumer: database.host.keyPrefix + consumer, id: toSqlKey(id) };
-    const result = await this.#transactions.run(async (tx) => {
+    const run = this.#runCount++;
+    const work = async (tx: Tx) => {
+      const running = [...this.#running];
+      this.#running.add(run);
       const timeout = Math.ceil(Math.min(context.remaining() + durations.gracePeriod, maxIdleTime));
       const entered = await database
-        .callIn<Entered>(tx, 'enter', { ...key, generation, timeout })
+        .callIn<Entered>(tx, 'enter', { ...key, generation, timeout, run, running })
         .catch(throwAsOutage);
       if (entered.kind === 'superseded') throw lostTransactionFailure(id);
       if (entered.kind === 'duplicate') return entered.result ?? undefined;
@@ -86,13 +92,15 @@ export class Inbox<Tx> {
         throw endedTransactionFailure();
       throwIfAborted(context.signal);
       return result;
-    });
+    };
+    const endRun = () => this.#running.delete(run);
+    const result = await this.#transactions.run((tx) => work(tx).finally(endRun));
     await this.#cleanUp();
     return result;
   }
 
   async #cleanUp(): Promise<void> {
-    if (this.#count++ % transactionsPerCleanUp !== 0) return;
+    if (this.#commitCount++ % transactionsPerCleanUp !== 0) return;
     // The work is committed, so an error must not fail it. The next clean-up deletes the same rows.
     await this.#database.call('expire', { retention: durations.recordRetention }).catch(() => {});
   }

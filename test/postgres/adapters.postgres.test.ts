@@ -5,7 +5,7 @@ import { startLocal } from 'lanekeeper/local';
 import { createPostgres } from 'lanekeeper/postgres';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { pgliteClients, serverClients, type TestClient } from './support/clients.ts';
+import { guidePool, pgliteClients, serverClients, type TestClient } from './support/clients.ts';
 import { createDatabase } from './support/database.ts';
 import { drainTexts } from './support/relay.ts';
 import { Note, shopSchema, usePglite } from './support/shop.ts';
@@ -14,7 +14,7 @@ const { db } = usePglite();
 const setups = [
   ...Object.entries(serverClients).map(([name, open]) => ({
     name,
-    open: async () => open((await createDatabase(shopSchema)).url),
+    open: async () => open((await createDatabase(shopSchema)).url, guidePool),
   })),
   ...Object.entries(pgliteClients).map(([name, open]) => ({ name, open: async () => open(db) })),
 ];

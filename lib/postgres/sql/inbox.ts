@@ -33,6 +33,11 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
   entry jsonb := request;
 begin
+  -- If a rollback times out, some ORMs reuse the connection, and our commit would save half of the earlier work. This error
+  -- aborts that work. Handlers that are still running may share a connection, as they do in a test's outer transaction.
+  if not entry->'running' @> nullif(current_setting('lanekeeper.entered', true), '')::jsonb then
+    raise exception 'an earlier handler or step failed on this connection, and was not rolled back. Remove query_timeout from the pool. If a test has one outer transaction, its adapter must roll back to a savepoint';
+  end if;
   -- Otherwise a process that Lambda has frozen would keep its locks, and the next attempt would wait for ever.
   perform set_config('idle_in_transaction_session_timeout', entry->>'timeout', true);
   if entry->>'generation' is not null then
@@ -43,9 +48,10 @@ begin
     if not found then return json_build_object('kind', 'superseded'); end if;
   end if;
   insert into lanekeeper.inbox (consumer, id) values (entry->>'consumer', entry->>'id') on conflict do nothing;
-  if found then return json_build_object('kind', 'first', 'transaction', pg_current_xact_id()::text); end if;
-  return json_build_object('kind', 'duplicate', 'result',
-    (select result from lanekeeper.inbox where consumer = entry->>'consumer' and id = entry->>'id'));
+  if not found then return json_build_object('kind', 'duplicate', 'result',
+    (select result from lanekeeper.inbox where consumer = entry->>'consumer' and id = entry->>'id')); end if;
+  perform set_config('lanekeeper.entered', entry->>'run', true);
+  return json_build_object('kind', 'first', 'transaction', pg_current_xact_id()::text);
 end $$;
 
 -- The last statement. It saves the value of a step, and returns false if the code has ended the transaction itself.
@@ -55,6 +61,7 @@ declare
   entry jsonb := request;
 begin
   if entry->>'transaction' <> pg_current_xact_id()::text then return 'false'; end if;
+  perform set_config('lanekeeper.entered', '', true);
   if entry->>'result' is not null then
     update lanekeeper.inbox set result = entry->>'result' where consumer = entry->>'consumer' and id = entry->>'id';
   end if;

@@ -25,6 +25,7 @@ import { Pool } from 'pg';
 import postgresJs from 'postgres';
 import { DataSource } from 'typeorm';
 import { onTestFinished } from 'vitest';
+import { pool as samplePool } from '../../../functions/orders/db.ts';
 import { openPool } from './database.ts';
 import { openPrisma } from './prisma.ts';
 
@@ -39,8 +40,18 @@ export interface TestClient<Tx = unknown> {
 interface PoolLimits {
   readonly max?: number;
   /** How long a transaction waits for a connection, in milliseconds. */
-  readonly connectionTimeoutMillis?: number;
+  readonly connectionTimeoutMillis?: number | undefined;
+  /** How long `pg` waits for a statement, in milliseconds. Postgres.js has no such setting. */
+  readonly query_timeout?: number | undefined;
 }
+
+export const shortQueryTimeout = 1_000;
+
+/** The guide shows the sample's pool, and users copy it for every client. If it has a `query_timeout`, that is shortened. */
+export const guidePool: PoolLimits = {
+  ...samplePool.options,
+  query_timeout: samplePool.options.query_timeout && shortQueryTimeout,
+};
 
 type OpenClient = (url: string, limits?: PoolLimits) => Promise<TestClient>;
 
@@ -54,7 +65,8 @@ export const serverClients: Readonly<Record<string, OpenClient>> = {
   'Postgres.js': async (url, limits) =>
     toClient(fromPostgresJs(openPostgresJs(url, limits)), (tx, text) => tx.unsafe(text)),
   async Prisma(url, limits) {
-    const prisma = openPrisma(url, { max: limits?.max });
+    // Prisma limits the wait for a connection itself, with `maxWait`.
+    const prisma = openPrisma(url, { ...limits, connectionTimeoutMillis: 0 });
     onTestFinished(() => prisma.$disconnect());
     const options = { timeout: 120_000, maxWait: limits?.connectionTimeoutMillis ?? 120_000 };
     const listLookalikes = async () => [prisma.$extends({})];
