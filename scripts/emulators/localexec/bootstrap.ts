@@ -1,5 +1,5 @@
 // A minimal Lambda runtime for one Node function. It reads requests from stdin and writes responses to the file
-// descriptor in its first argument, one JSON line each. local_executor.py starts it.
+// descriptor in its first argument, one JSON line each. local_executor.py starts it, and reads stdout and stderr as the log.
 import { once } from 'node:events';
 import { existsSync, writeSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -23,6 +23,11 @@ interface InvokeRequest {
 type Handler = (event: unknown, context: unknown) => unknown;
 
 const responsePipe = Number(process.argv[2]);
+const endOfLog = process.argv[3];
+
+// While a pipe is full, Node keeps further output in memory. The mark on stdout could then overtake an error on stderr,
+// and a crash would lose both.
+for (const stream of [process.stdout, process.stderr]) Object(stream)._handle.setBlocking(true);
 
 await serveRuntimeApi();
 const handler = await loadHandler().catch((error: unknown) => {
@@ -89,6 +94,7 @@ function createContext({ id, arn, deadline }: InvokeRequest): object {
 }
 
 function respond(response: object): void {
+  writeSync(process.stdout.fd, `${endOfLog}\n`);
   writeSync(responsePipe, `${JSON.stringify(response)}\n`);
 }
 

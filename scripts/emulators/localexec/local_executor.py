@@ -4,9 +4,11 @@ It supports only Node functions in zip packages, without layers, isolation or me
 LocalStack 2026.3.0, so keep that version pinned.
 """
 
+import contextlib
 import json
 import os
 import queue
+import signal
 import subprocess
 import threading
 import time
@@ -21,6 +23,9 @@ BOOTSTRAP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "bootstrap.
 #: A function's module must load within this time, as on Lambda.
 INIT_SECONDS = 10
 
+#: The log and the responses arrive through different pipes, so bootstrap.ts prints this mark before each response.
+END_OF_LOG = "<localexec: end of log>"
+
 
 class Sandbox:
     """A process that runs bootstrap.ts. It reads requests from stdin and writes responses to a pipe, one per line."""
@@ -28,7 +33,7 @@ class Sandbox:
     def __init__(self, folder, env, log_lines):
         read_end, write_end = os.pipe()
         self.process = subprocess.Popen(
-            [os.environ["LOCALEXEC_NODE"], BOOTSTRAP, str(write_end)],
+            [os.environ["LOCALEXEC_NODE"], BOOTSTRAP, str(write_end), END_OF_LOG],
             cwd=folder,
             env=env,
             stdin=subprocess.PIPE,
@@ -39,29 +44,44 @@ class Sandbox:
         )
         os.close(write_end)
         self.responses = queue.Queue()
+        self.log_ends = threading.Semaphore(0)
         self._start_thread(self._read_responses, os.fdopen(read_end))
-        self._start_thread(self._read_lines, self.process.stdout, log_lines)
+        self.log_reader = self._start_thread(self._read_lines, self.process.stdout, log_lines)
+        self._start_thread(self._kill_children_after_exit)
 
     @staticmethod
     def _start_thread(target, *args):
-        threading.Thread(target=target, args=args, daemon=True).start()
+        thread = threading.Thread(target=target, args=args, daemon=True)
+        thread.start()
+        return thread
 
     def _read_responses(self, pipe):
         for line in pipe:
+            self.log_ends.acquire()
             self.responses.put(json.loads(line))
         self.responses.put({"kind": "exited"})
 
-    @staticmethod
-    def _read_lines(pipe, log_lines):
+    def _read_lines(self, pipe, log_lines):
         for line in pipe:
-            log_lines.append(line.decode(errors="replace"))
+            # If the function's last output has no line break, the mark follows it on the same line.
+            text, mark, _ = line.decode(errors="replace").removesuffix("\n").partition(END_OF_LOG)
+            if text or not mark:
+                log_lines.append(text + "\n")
+            if mark:
+                self.log_ends.release()
+
+    def _kill_children_after_exit(self):
+        """The function's own child processes would keep both pipes open."""
+        self.process.wait()
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
 
     @property
     def is_alive(self):
         return self.process.poll() is None
 
     def receive(self, timeout):
-        """Returns the next response, or one of the kind `timed-out` after `timeout` seconds."""
+        """Returns the next response once its log is complete, or one of the kind `timed-out` after `timeout` seconds."""
         try:
             return self.responses.get(timeout=timeout)
         except queue.Empty:
@@ -75,8 +95,10 @@ class Sandbox:
             pass  # The process has exited, and `receive` reports that.
 
     def kill(self):
+        """Ends the process, and reads the rest of its log."""
         self.process.kill()
         self.process.wait()
+        self.log_reader.join()
 
 
 class LocalExecutor(RuntimeExecutor):
@@ -129,7 +151,6 @@ class LocalExecutor(RuntimeExecutor):
             start = time.time()
             is_error, body = self._run_invocation(payload)
             milliseconds = (time.time() - start) * 1000
-            time.sleep(0.005)  # The last log lines arrive through another pipe.
             # These include the lines that the module has printed while it loaded.
             lines = self.log_lines[self.reported_lines :]
             self.reported_lines += len(lines)
