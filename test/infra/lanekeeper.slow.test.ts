@@ -38,6 +38,11 @@ describe('the Lanekeeper construct', () => {
     template.resourcePropertiesCountIs('AWS::SQS::Queue', { FifoQueue: true }, 4);
   });
 
+  it('states the message size of every queue, so that a second deployment does not shrink it', () => {
+    for (const { template } of [defaultStack(), queueStack(), workerStack()])
+      template.allResourcesProperties('AWS::SQS::Queue', { MaximumMessageSize: 1_048_576 });
+  });
+
   it('maps queues with partial batch responses and no batching window', () => {
     const { template } = customStack();
 

@@ -1,7 +1,7 @@
 import { Duration, aws_lambda as lambda, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { assertRules, rangeRule } from '../../core/resources/queue-limits.ts';
-import { relayStreamFilter } from '../../core/resources/resources.ts';
+import { relayStreamFilter, sizeLimits } from '../../core/resources/resources.ts';
 import { relayMapping, timerMapping } from '../../plan/built-ins.ts';
 import type { PlannedFunction } from '../../plan/plan.ts';
 import { planWakeUpQueue } from '../../plan/topology.ts';
@@ -70,6 +70,8 @@ function createWakeUpQueue(scope: Construct, props: LanekeeperProps): sqs.IQueue
     encryption: encryptionKey ? sqs.QueueEncryption.KMS : sqs.QueueEncryption.SQS_MANAGED,
     ...(encryptionKey && { encryptionMasterKey: encryptionKey }),
   });
+  // QueuePair explains why the size is set, and why in this way.
+  (queue.node.defaultChild as sqs.CfnQueue).maximumMessageSize = sizeLimits.sqsMessage;
   const reason = 'The timer finds the job of a lost message in the table, so none needs a redrive.';
   acknowledgeRule(queue, 'AwsSolutions-SQS3', reason);
   return queue as sqs.IQueue;

@@ -1,6 +1,7 @@
 import { Duration, aws_iam as iam, RemovalPolicy, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct, Dependable } from 'constructs';
 import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
 import type { ExistingQueueProps, QueueFunctionProps, SharedProps } from '../props.ts';
 
 export interface QueuePairProps
@@ -47,6 +48,10 @@ export class QueuePair extends Construct {
     const queues = props.deadLetterQueue ? [this.queue] : [this.queue, this.deadLetters];
     this.policy = new sqs.QueuePolicy(this, 'Policy', { queues });
     for (const queue of queues) requireTls(queue);
+    // A new queue takes 1 MiB by default, but a stack update resets that to 256 KiB, at least on LocalStack.
+    // We can't pass maxMessageSizeBytes, because CDK 2.200 refuses more than 256 KiB there.
+    for (const { node } of queues)
+      (node.defaultChild as sqs.CfnQueue).maximumMessageSize = sizeLimits.sqsMessage;
     // S3 refuses to set up a notification before the queue's policy allows it. CDK makes the notification depend on the
     // queue and its children, but our policy is not one of them.
     Dependable.implement(this.queue, { dependencyRoots: [this.queue, this.policy] });

@@ -35,7 +35,6 @@ const defaults: Readonly<Record<string, unknown>> = {
   BisectBatchOnFunctionError: false,
   ContentBasedDeduplication: false,
   FifoQueue: false,
-  MaximumMessageSize: 1_048_576,
   ReturnData: true,
   State: 'ENABLED',
   VisibilityTimeout: 30,
