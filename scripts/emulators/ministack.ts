@@ -2,14 +2,17 @@ import { join } from 'node:path';
 import { type Emulator, startEmulator } from './emulator.ts';
 import { ensureVenv } from './venv.ts';
 
+// This runs on import, where no test's timeout applies.
+const python = await ensureVenv({
+  name: 'ministack',
+  requirements: join(import.meta.dirname, 'ministack.txt'),
+});
+
 /** Starts MiniStack, which has SQS, DynamoDB with streams, and S3 in one process. */
 export async function startMiniStack(): Promise<Emulator> {
   return startEmulator({
     name: 'ministack',
-    python: await ensureVenv({
-      name: 'ministack',
-      requirements: join(import.meta.dirname, 'ministack.txt'),
-    }),
+    python,
     module: 'ministack',
     healthPath: '/',
     buildEnv: (port, folder) => ({

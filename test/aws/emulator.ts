@@ -1,5 +1,4 @@
 import { buildEmulatorEnv, ignoreAwsSetup } from '../../scripts/emulators/client-env.ts';
-import { startMiniStack } from '../../scripts/emulators/ministack.ts';
 
 /**
  * Starts one emulator for all test files, unless `AWS_ENDPOINT_URL` and `TEST_EMULATOR` already name one.
@@ -10,6 +9,8 @@ export async function setup(): Promise<(() => Promise<void>) | undefined> {
   ignoreAwsSetup();
   if (process.env['AWS_ENDPOINT_URL']) return undefined;
 
+  // The import installs MiniStack.
+  const { startMiniStack } = await import('../../scripts/emulators/ministack.ts');
   const emulator = await startMiniStack();
   Object.assign(process.env, buildEmulatorEnv(emulator.endpoint), { TEST_EMULATOR: 'ministack' });
   return () => emulator.stop();

@@ -11,6 +11,9 @@ interface Finding {
   readonly Message: string;
 }
 
+// This runs on import, where no test's timeout applies.
+const python = await ensureVenv({ name: 'cfn-lint', requirements: 'test/infra/cfn-lint.txt' });
+
 /**
  * Returns the errors and warnings of cfn-lint, one line each. The templates are JSON, by any name.
  * Starting takes seconds, so pass many at once.
@@ -19,7 +22,6 @@ export async function lintTemplates(
   templates: Readonly<Record<string, string>>,
   ignoredRules: readonly string[] = [],
 ): Promise<string[]> {
-  const python = await ensureVenv({ name: 'cfn-lint', requirements: 'test/infra/cfn-lint.txt' });
   const folder = mkdtempSync(join(tmpdir(), 'cfn-lint-'));
   try {
     for (const [name, template] of Object.entries(templates))

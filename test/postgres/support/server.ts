@@ -137,9 +137,11 @@ async function runServer(
 function findProgram(name: string): string {
   const onPath = (process.env['PATH'] ?? '').split(delimiter);
   const folders = [...onPath, '/usr/lib/postgresql/*/bin', '/usr/sbin'];
-  const find = () => folders.flatMap((folder) => globSync(join(folder, name))).find(existsSync);
-  if (find() === undefined) installDebianPackages('postgresql', 'pgbouncer');
-  const path = find();
+  const find = (program: string) =>
+    folders.flatMap((folder) => globSync(join(folder, program))).find(existsSync);
+  // The suite's setup starts only PostgreSQL, but also installs PgBouncer, so that no test has to wait for that.
+  if (![name, 'pgbouncer'].every(find)) installDebianPackages('postgresql', 'pgbouncer');
+  const path = find(name);
   if (path !== undefined) return path;
   throw new Error(
     `${name} was not found. Install PostgreSQL and PgBouncer, and put them on the PATH`,

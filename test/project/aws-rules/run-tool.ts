@@ -6,10 +6,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { installTools } from '../../../scripts/install-tools.ts';
 
+// This runs on import, where no test's timeout applies.
+export const toolsFolder = await installTools(join(import.meta.dirname, 'tools'));
+
 /** Runs a script of the folder `tools`, which reads JSON and prints JSON. */
 export async function runTool<Output>(script: string, input: unknown): Promise<Output> {
-  const folder = await installTools(join(import.meta.dirname, 'tools'));
-  const running = promisify(execFile)(process.execPath, [join(folder, script)], {
+  const running = promisify(execFile)(process.execPath, [join(toolsFolder, script)], {
     maxBuffer: 2 ** 26,
   });
   running.child.stdin?.end(JSON.stringify(input));

@@ -9,8 +9,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import { installTools } from '../../../scripts/install-tools.ts';
 import { createZip } from '../../aws/support/zip.ts';
+import { toolsFolder } from './run-tool.ts';
 
 interface Invocation {
   /** Holds the function's bundle. */
@@ -39,11 +39,9 @@ export class Runtime {
       .then((result) => response.end(JSON.stringify(result)))
       .catch((error) => response.destroy(error));
   });
-  #tools = '';
   #isClosed = false;
 
   async open(): Promise<void> {
-    this.#tools = await installTools(join(import.meta.dirname, 'tools'));
     await once(this.#server.listen(0, '127.0.0.1'), 'listening');
   }
 
@@ -92,14 +90,14 @@ export class Runtime {
 
   #start({ folder, env }: Invocation): ChildProcess {
     if (this.#isClosed) throw new Error('the runtime is closed');
-    const child = fork(join(this.#tools, 'node_modules/aws-lambda-ric/index.mjs'), {
+    const child = fork(join(toolsFolder, 'node_modules/aws-lambda-ric/index.mjs'), {
       cwd: folder,
       silent: true,
       execArgv: [
         // Lambda turns these two off (Lambda developer guide, "Building Lambda functions with Node.js").
         '--no-experimental-require-module',
         '--no-experimental-detect-module',
-        `--require=${join(this.#tools, 'add-on.cjs')}`,
+        `--require=${join(toolsFolder, 'add-on.cjs')}`,
         `--import=${join(import.meta.dirname, '../stacks/record-calls.ts')}`,
       ],
       env: {

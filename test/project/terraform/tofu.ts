@@ -12,9 +12,12 @@ import { alarmTopicArn } from './project.ts';
 /** Runs a command of OpenTofu, and returns what it prints. */
 export type Tofu = (...args: string[]) => Promise<string>;
 
+// These are installed on import, where no test's timeout applies.
+const program = join(install('opentofu', '1.11.5'), 'bin/tofu');
+const overrides = [overrideProvider('aws', '6.46.0'), overrideProvider('archive', '2.8.0')];
+
 /** Initializes a folder with the real providers, which reach nothing but the emulator at `endpoint`. */
 export async function initTofu(folder: string, endpoint: string): Promise<Tofu> {
-  const program = join(install('opentofu', '1.11.5'), 'bin/tofu');
   const env = {
     HOME: folder,
     AWS_ENDPOINT_URL: endpoint,
@@ -27,7 +30,6 @@ export async function initTofu(folder: string, endpoint: string): Promise<Tofu> 
     AWS_ENDPOINT_URL_S3_CONTROL: 'http://s3-control.test',
     HTTP_PROXY: await startTagProxy(),
   };
-  const overrides = [overrideProvider('aws', '6.46.0'), overrideProvider('archive', '2.8.0')];
   writeFileSync(
     join(folder, '.tofurc'),
     `provider_installation {\n dev_overrides {\n${overrides.join('\n')}\n}\n}\n`,
