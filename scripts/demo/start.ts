@@ -23,6 +23,7 @@ const env = { ...process.env, PARTNER_URL: await startBank() };
 waitForConsole().then(submitExamples).catch(console.error);
 process.exitCode = await withProgress('npm start', { stream: stderr, env }, (progress) =>
   runCommand(['dev', ...process.argv.slice(2)], {
+    program: 'npm run lanekeeper --',
     env,
     cwd: process.cwd(),
     print(line) {

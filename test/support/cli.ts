@@ -30,7 +30,7 @@ export const compileCacheEnv = { NODE_COMPILE_CACHE: resolve('node_modules/.cach
 /** Runs a command in this process. Calls must not overlap, because each replaces `process.env` while it runs. */
 export async function runCli(
   args: readonly string[],
-  settings: CliSettings & Partial<Pick<Shell, 'source' | 'ask' | 'progress'>> = {},
+  settings: CliSettings & Partial<Pick<Shell, 'program' | 'source' | 'ask' | 'progress'>> = {},
 ): Promise<CliResult> {
   const originalEnv = process.env;
   const output = { stdout: '', stderr: '' };
@@ -40,6 +40,7 @@ export async function runCli(
   process.env = buildEnv(settings);
   try {
     const code = await runCommand(args, {
+      program: settings.program ?? 'lanekeeper',
       env: process.env,
       cwd: settings.cwd ?? process.cwd(),
       print: write('stdout'),
@@ -99,7 +100,14 @@ export function spawnCli(args: readonly string[], settings: CliSettings = {}) {
 }
 
 function buildEnv({ env }: CliSettings): NodeJS.ProcessEnv {
-  const variables = { ...process.env, ...compileCacheEnv, AWS_ENDPOINT_URL: undefined, ...env };
+  // What a command prints must not depend on whether npm has started the tests.
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'));
+  const variables = {
+    ...Object.fromEntries(inherited),
+    ...compileCacheEnv,
+    AWS_ENDPOINT_URL: undefined,
+    ...env,
+  };
   return Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== undefined));
 }
 

@@ -26,6 +26,7 @@ export function startLocalSource(
     queues: createMemoryQueueAdmin(() => queueWorkers.values()),
     catalog: createCatalog(parts.topology),
     checks: createJobChecks(settings.jobs ?? []),
+    program: 'lanekeeper',
     commandOptions: [],
   };
   const memory = {

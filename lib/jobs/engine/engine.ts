@@ -97,7 +97,7 @@ export async function updateJob<Result>(
   }
   throw ownOutage(
     'change-unconfirmed',
-    `could not confirm the change to job ${id}. Check its state with "lanekeeper jobs show", then try again`,
+    `could not confirm the change to job ${id}. Check its state with "lanekeeper jobs show ${id}", then try again`,
   );
 }
 

@@ -211,7 +211,7 @@ async function* selectRows(store: Store, jobId: JobId | undefined): AsyncGenerat
   }
   const row = await store.read(tables.jobs, jobRowKey(jobId));
   if (row === undefined)
-    throw fatal('job-unknown', `there is no job ${jobId}. Run "lanekeeper jobs list"`);
+    throw fatal('job-unknown', `there is no job ${jobId}. Run "lanekeeper jobs list NAME"`);
   yield row;
 }
 

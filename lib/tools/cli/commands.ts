@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { escapeControlCharacters } from '../../core/values/control-characters.ts';
+import { completeCommands } from '../operations/action.ts';
 import type { Command, Option, Shell } from './command.ts';
 import { reportError, usageError } from './errors.ts';
 import { alignColumns, joinParagraphs } from './format.ts';
@@ -92,7 +93,7 @@ const loaders: Readonly<Record<string, () => Promise<Command>>> = {
 
 export const commands = Object.entries(loaders).map(([name, load]) => ({ name, load }));
 
-type Host = Omit<Shell, 'printResult' | 'printList'>;
+type Host = Omit<Shell, 'printResult' | 'printList' | 'commandOptions'>;
 
 /** Runs the command that `argv` starts with. Returns the exit code: 0 for success, 1 for failure, 2 for wrong usage. */
 export async function runCommand(argv: readonly string[], rawShell: Host): Promise<number> {
@@ -111,22 +112,21 @@ export async function runCommand(argv: readonly string[], rawShell: Host): Promi
   const args = argv.slice(match.name.split(' ').length);
   shell.progress.setDetail(() => match.name);
   if (flags.includes('--json')) shell.progress.end();
+  let commandOptions: readonly string[] = [];
   try {
     const command = await match.load();
     if (wantsHelp) {
-      for (const line of formatHelp(match.name, command)) shell.print(line);
+      for (const line of formatHelp(shell, match.name, command)) shell.print(line);
       return 0;
     }
     const { values, positionals } = parseOptions(command, args);
+    commandOptions = listDeploymentFlags(shell, values);
     checkArgumentCount(command, positionals);
-    const result = await command.run(
-      addPrinters(shell, values['json'] === true),
-      values,
-      positionals,
-    );
+    const printing = addPrinters(shell, values['json'] === true);
+    const result = await command.run({ ...printing, commandOptions }, values, positionals);
     return result === 'succeeded' ? 0 : 1;
   } catch (error) {
-    return reportError(shell, match.name, error, flags.includes('--json'));
+    return reportError({ ...shell, commandOptions }, match.name, error, flags.includes('--json'));
   }
 }
 
@@ -139,7 +139,13 @@ function escapeOutput(shell: Host): Host {
   };
 }
 
-function addPrinters(host: Host, asJson: boolean): Shell {
+function listDeploymentFlags({ env }: Host, { stack, region, endpoint }: Record<string, unknown>) {
+  // The variable may be set for this command alone. Without it, a printed command would look for the stack on AWS.
+  const flags = { stack, region, endpoint: endpoint ?? (stack && env['AWS_ENDPOINT_URL']) };
+  return Object.entries(flags).flatMap(([flag, value]) => (value ? [`--${flag}`, `${value}`] : []));
+}
+
+function addPrinters(host: Host, asJson: boolean): Omit<Shell, 'commandOptions'> {
   const printList: Shell['printList'] = (items, lines) => {
     for (const line of asJson ? items.map((item) => JSON.stringify(item)) : lines) host.print(line);
   };
@@ -151,10 +157,11 @@ function listCommands(argv: readonly string[], shell: Host, wantsHelp: boolean):
   const words = argv.filter((arg) => !arg.startsWith('-'));
   const [first = 'help'] = words;
   const subcommands = findUsageLines(first);
+  const all = usage.replaceAll('  lanekeeper ', () => `  ${shell.program} `).split('\n');
   const list = [
-    ...(subcommands.length > 0 ? subcommands : usage.split('\n')),
+    ...(subcommands.length > 0 ? subcommands : all),
     '',
-    '"lanekeeper COMMAND --help" shows the options of a command, and "--version" the version.',
+    `"${shell.program} COMMAND --help" shows the options of a command, and "--version" the version.`,
   ];
   if (first === 'help' || (subcommands.length > 0 && wantsHelp)) {
     for (const line of list) shell.print(line);
@@ -173,7 +180,7 @@ function findUsageLines(words: string): readonly string[] {
   return list.split('\n').filter((line) => line.startsWith(`  ${words} `));
 }
 
-function formatHelp(name: string, command: Command): readonly string[] {
+function formatHelp({ program }: Host, name: string, command: Command): readonly string[] {
   const summary = findUsageLines(name)[0]?.split(/ {2,}/).at(-1) ?? '';
   const { arguments: args, options, notes, examples = [] } = command;
   const rows = Object.entries(options).map(([flag, option]) => formatOption(flag, option));
@@ -181,9 +188,9 @@ function formatHelp(name: string, command: Command): readonly string[] {
   return joinParagraphs([
     [`lanekeeper ${name}${args ? ` ${args.usage}` : ''}: ${summary}`],
     alignColumns(rows).map((row) => `  ${row}`),
-    notes?.split('\n') ?? [],
+    notes ? completeCommands({ program }, notes).split('\n') : [],
     examples.length > 0
-      ? ['Examples:', ...examples.map((end) => `  lanekeeper ${name} ${end}`)]
+      ? ['Examples:', ...examples.map((end) => `  ${program} ${name} ${end}`)]
       : [],
   ]);
 }

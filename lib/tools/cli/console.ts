@@ -42,12 +42,13 @@ export const consoleCommand = defineCommand({
 });
 
 /** `lanekeeper dev` serves a console itself, at the URL of its services. */
-async function findDevConsole({ env, cwd }: Shell, options: ConsoleOptions) {
+async function findDevConsole(shell: Shell, options: ConsoleOptions) {
+  const { env, cwd } = shell;
   if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return undefined;
   const url = env[environmentVariables.dev];
   if (!url) return env[environmentVariables.tables] ? undefined : findRunningDev(cwd)?.url;
   // The variable outlives `dev`, so check that it answers.
-  await connectToDev(url);
+  await connectToDev(shell, url);
   return url;
 }
 

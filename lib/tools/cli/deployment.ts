@@ -57,7 +57,7 @@ export interface Deployment extends Shell {
 export async function connect(shell: Shell, options: DeploymentOptions): Promise<Deployment> {
   const devUrl = selectDev(shell, options);
   const source =
-    shell.source ?? (await (devUrl ? connectToDev(devUrl) : connectToAws(shell, options)));
+    shell.source ?? (await (devUrl ? connectToDev(shell, devUrl) : connectToAws(shell, options)));
   return { ...shell, source };
 }
 
@@ -90,7 +90,7 @@ async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<S
     const targets = await loadNames(resolveTargets({}, env), () => onAws().bucket);
     env[environmentVariables.targets] = JSON.stringify(targets);
   }
-  const source = await createSource(env, options);
+  const source = await createSource(shell, options);
   return construct === undefined ? source : { ...source, readAlarms: () => readAlarms(construct) };
 }
 
@@ -101,9 +101,9 @@ async function readAlarms(construct: string) {
   return listFiringAlarms(construct);
 }
 
-async function createSource(env: Shell['env'], options: DeploymentOptions): Promise<Source> {
+async function createSource(shell: Shell, options: DeploymentOptions): Promise<Source> {
+  const { env, program, commandOptions } = shell;
   const backend = onAws({ observe: () => {} });
-  const flags = ['stack', 'region', 'endpoint'] as const;
   return {
     kind: 'deployment',
     // Without a stack, the bucket is the one resource that stands for the whole deployment.
@@ -111,7 +111,8 @@ async function createSource(env: Shell['env'], options: DeploymentOptions): Prom
     backend,
     queues: new SqsQueueAdmin(),
     catalog: await readDeployedCatalog(backend, env),
-    commandOptions: flags.flatMap((flag) => (options[flag] ? [`--${flag}`, options[flag]] : [])),
+    program,
+    commandOptions,
     aws: { region: await requireRegion(), endpoint: env['AWS_ENDPOINT_URL'] },
   };
 }

@@ -1,9 +1,11 @@
 import { type DoctorSettings, resolveTargets } from '../../aws/settings.ts';
 import { isFailure } from '../../core/failures/failure.ts';
 import { targets } from '../../core/resources/resources.ts';
+import { requireRegion } from '../doctor/access-errors.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../doctor/check-database.ts';
 import { runDoctor } from '../doctor/doctor.ts';
-import type { DoctorReport } from '../doctor/finding.ts';
+import { aimRepairs, type DoctorReport } from '../doctor/finding.ts';
+import { completeCommands } from '../operations/action.ts';
 import { hasPostgres } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
@@ -31,7 +33,9 @@ With --config and no deployment, it checks only that database.
 The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usage.`,
   async run(shell, options) {
     const reports = await check(shell, options);
-    const findings = reports.flatMap((report) => report.findings);
+    const findings = reports
+      .flatMap((report) => report.findings)
+      .map((finding) => ({ ...finding, message: completeCommands(shell, finding.message) }));
     const checked = reports.flatMap((report) => report.checked);
     const errors = findings.filter(({ level }) => level === 'error').length;
     const warnings = findings.length - errors;
@@ -65,9 +69,9 @@ async function checkDev(
   url: string,
   config: string | undefined,
 ): Promise<readonly DoctorReport[]> {
-  const { catalog } = await connectToDev(url);
+  const { catalog } = await connectToDev(shell, url);
   const checked = [
-    'lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "lanekeeper status" shows failing work',
+    `lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "${shell.program} status" shows failing work`,
   ];
   const hasDatabase = config !== undefined || hasPostgres(catalog);
   const database = hasDatabase ? [await checkDatabase(shell, config, 'error')] : [];
@@ -84,7 +88,9 @@ async function checkDeployment(
     ...(endpoint === undefined ? {} : { endpoint }),
     ...(stack === undefined ? {} : await readStack(shell, stack, endpoint)),
   };
-  const report = await runDoctor(settings);
+  const { findings, checked } = await runDoctor(settings);
+  const [region, url] = [await requireRegion(), shell.env['AWS_ENDPOINT_URL']];
+  const report = { findings: findings.map((each) => aimRepairs(each, region, url)), checked };
   if (config === undefined && !hasPostgresTarget(settings)) return [report];
   // An operator's machine often can't reach the database, so that is only a warning.
   return [report, await checkDatabase(shell, config, 'warning')];

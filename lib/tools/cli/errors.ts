@@ -1,5 +1,6 @@
 import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
 import { toFields } from '../../core/values/fields.ts';
+import { type CommandStyle, completeCommands } from '../operations/action.ts';
 import { formatError } from '../operations/format.ts';
 import type { Shell } from './command.ts';
 import { splitAndIndent } from './format.ts';
@@ -37,14 +38,15 @@ export function unknownNameError(what: string, name: string, known: readonly str
 
 /** Prints each error. Returns the exit code: 2 for wrong usage, otherwise 1. */
 export function reportError(
-  shell: Pick<Shell, 'log'>,
+  shell: Pick<Shell, 'log'> & CommandStyle,
   commandName: string,
   thrown: unknown,
   asJson = false,
 ): number {
   const errors: readonly unknown[] = thrown instanceof AggregateError ? thrown.errors : [thrown];
   for (const error of errors) {
-    const { code, text } = describeCommandError(commandName, error);
+    const { code, text: plain } = describeCommandError(commandName, error);
+    const text = completeCommands(shell, plain);
     const json = JSON.stringify({ error: code, message: text.replace(`${code}: `, '') });
     for (const line of asJson ? [json] : splitAndIndent(text)) shell.log(line);
   }

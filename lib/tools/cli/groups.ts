@@ -136,7 +136,7 @@ function defineGroupCommand(verb: 'retry' | 'skip', notes: string): Command {
       if (job === undefined || !(isBlocked || (verb === 'retry' && job.reason === 'retry')))
         throw fatal(
           'group-not-blocked',
-          `group ${group} of ${name} has no failed job or message to ${verb}. "lanekeeper groups show" says what it waits for`,
+          `group ${group} of ${name} has no failed job or message to ${verb}. To see what it waits for: ${formatCommand(deployment.source, 'groups show', [name, group])}`,
         );
       const kind = verb === 'skip' ? 'cancel' : 'retry';
       return runJobAction(deployment, job, { kind, job, reason }, dryRun);

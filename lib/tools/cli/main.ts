@@ -3,6 +3,7 @@ import * as module from 'node:module';
 import { createInterface } from 'node:readline';
 import { readDotEnv } from '../dev/dot-env.ts';
 import { runCommand } from './commands.ts';
+import { findProgram } from './program.ts';
 import { withProgress } from './progress.ts';
 
 // The compile cache halves the start-up time. Node 20 doesn't have it.
@@ -28,6 +29,7 @@ process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (pr
     stream.write(`${line}\n`);
   };
   return runCommand(process.argv.slice(2), {
+    program: findProgram(env, process.argv[1]),
     env,
     namesFromDotEnv,
     cwd: process.cwd(),

@@ -3,6 +3,7 @@
 import { type Context, Hono, type TypedResponse } from 'hono';
 import { fatal, isFailure } from '../../core/failures/failure.ts';
 import { type Duration, hours } from '../../core/time.ts';
+import { completeCommands } from '../operations/action.ts';
 import { readEvents } from '../operations/events.ts';
 import { readFailures } from '../operations/failures.ts';
 import { formatError } from '../operations/format.ts';
@@ -48,7 +49,7 @@ export function createApi(consoleSource: ConsoleSource) {
       .route('/previews', createPreviewRoutes(consoleSource))
       .route('/actions', createActionRoutes(consoleSource))
       // A refusal has the status 200, because browsers log any other as an error of the page.
-      .onError((error, c) => c.json(toRefusal(error)))
+      .onError((error, c) => c.json(toRefusal(consoleSource, error)))
   );
 }
 
@@ -162,7 +163,7 @@ function createActionRoutes(consoleSource: ConsoleSource) {
     .use(async (c, next) => {
       if (consoleSource.canWrite) return next();
       const message = 'this console is read-only. Start it again with --write, or use the terminal';
-      return c.json(toRefusal(fatal('read-only', message)), 403);
+      return c.json(toRefusal(consoleSource, fatal('read-only', message)), 403);
     })
     .post('/job', validate('json', schemas.jobAction), (c) =>
       reply(c, applyJobAction(consoleSource.getSource(), c.req.valid('json'))),
@@ -189,7 +190,9 @@ async function reply<Body>(c: Context, body: Promise<Body>) {
   return response as Response & TypedResponse<Body, 200, 'json'>;
 }
 
-function toRefusal(error: Error): Refusal {
-  if (isFailure(error)) return { error: { code: error.code, message: error.message } };
-  return { error: { code: 'unexpected', message: formatError(error) } };
+function toRefusal({ getSource, getLoadState }: ConsoleSource, error: Error): Refusal {
+  if (!isFailure(error)) return { error: { code: 'unexpected', message: formatError(error) } };
+  const isStarting = getLoadState && getLoadState().loadedAt === undefined;
+  const message = isStarting ? error.message : completeCommands(getSource(), error.message);
+  return { error: { code: error.code, message } };
 }

@@ -32,8 +32,8 @@ export interface AttemptReport {
   /** As in `inv-2 will retry in 6 s (attempt 1 of 6)`. */
   readonly text: string;
   readonly error?: ErrorReport;
-  /** The command that lets a blocked group continue. */
-  readonly command?: string;
+  /** The key of the group that this failure blocks. */
+  readonly group?: string;
 }
 
 export interface ErrorReport {

@@ -4,10 +4,11 @@ import { assertNever } from '../../core/assert-never.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, seconds, toDate } from '../../core/time.ts';
 import { escapeControlCharacters } from '../../core/values/control-characters.ts';
+import { type CommandStyle, completeCommands, formatCommand } from '../operations/action.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
 import type { AttemptReport, DevEvent, Reload } from './events.ts';
 
-export interface TerminalSettings {
+export interface TerminalSettings extends CommandStyle {
   readonly clock: Clock;
   readonly cwd: string;
   readonly hasColor: boolean;
@@ -112,7 +113,7 @@ export class Terminal implements Disposable {
     this.setLastLine('');
   }
 
-  #showOutcome({ name, outcome, text, error, command }: AttemptReport): void {
+  #showOutcome({ name, outcome, text, error, group }: AttemptReport): void {
     const key = `${name} ${error?.id}`;
     const tally = this.#tallies.get(key) ?? {
       name,
@@ -123,13 +124,15 @@ export class Terminal implements Disposable {
     };
     this.#tallies.set(key, tally);
     this.#planCount();
+    const command = group && formatCommand(this.#settings, 'groups retry', [name, group]);
     // An error that was shown while its job was retrying may block a group later, which the developer must hear of.
     const isNews = command !== undefined && !tally.hasShownCommand;
     if (tally.printed >= (error ? 1 : linesPerName) && !isNews) {
       tally.counts[outcome] = (tally.counts[outcome] ?? 0) + 1;
       return;
     }
-    const details = [tally.printed === 0 && error?.text, command && `To continue: ${command}`];
+    const cause = tally.printed === 0 && error && completeCommands(this.#settings, error.text);
+    const details = [cause, command && `To continue: ${command}`];
     this.#print(name, styles[outcome].color, [text, ...details].filter(Boolean).join('\n'));
     tally.printed += 1;
     tally.hasShownCommand ||= isNews;
@@ -187,7 +190,8 @@ export class Terminal implements Disposable {
   /** Each worker reports the same problem, and some return every second. */
   #showProblem(name: string, color: Color, text: string): void {
     const key = `${name} ${text}`;
-    if (!this.#shownProblems.has(key)) this.#print(name, color, text);
+    if (!this.#shownProblems.has(key))
+      this.#print(name, color, completeCommands(this.#settings, text));
     this.#shownProblems.add(key);
   }
 

@@ -76,3 +76,13 @@ export function formatAwsCommand(
   );
   return `aws ${operation} ${args.join(' ')}`;
 }
+
+/** Points a finding's calls of the AWS CLI at what was checked. That program knows neither our options nor `.env`. */
+export function aimRepairs(finding: Finding, region: string, endpoint?: string): Finding {
+  const flags = ['--region', region, ...(endpoint ? ['--endpoint-url', endpoint] : [])];
+  const aws = ['aws', ...flags.map(quoteForShell)].join(' ');
+  let message = finding.message.replace(/(?<=: |&& )aws(?= )/g, () => aws);
+  const sqsOnAws = /(?<=--queue-url )https:\/\/sqs\.[\w-]+\.amazonaws\.[\w.]+/;
+  if (endpoint) message = message.replace(sqsOnAws, quoteForShell(new URL(endpoint).origin));
+  return { ...finding, message };
+}

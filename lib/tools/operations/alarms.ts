@@ -1,6 +1,6 @@
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { elapsed, hours, minutes } from '../../core/time.ts';
-import { formatCommand } from './action.ts';
+import { completeCommands, formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { narrowCatalog } from './catalog.ts';
 import { found, readSection, type Section } from './section.ts';
@@ -54,7 +54,7 @@ export function checkFiringAlarms(
     const causes = isTimer ? ['timer'] : (explanations[kind] ?? []);
     if (!isAbout(name) || recent.some((each) => causes.includes(each.kind) && isAbout(each.name)))
       return [];
-    return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(alarm, kind, subject);
+    return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(source, alarm, kind, subject);
   });
 }
 
@@ -68,6 +68,7 @@ function reportStoppedTimer(source: Source, { name, since }: FiringAlarm): Alert
 }
 
 function reportAlarm(
+  source: Source,
   { name, since, description }: FiringAlarm,
   kind: string,
   subject: string,
@@ -80,6 +81,6 @@ function reportAlarm(
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
   const delay = kind === 'Failing' ? `${thresholds.quiet / minutes(1)} minutes` : '30 minutes';
-  const detail = say`It began at ${time(since)}. If its cause is over, it clears within ${delay}. If not, ${advice ?? `this still holds: ${meaning}`}`;
+  const detail = say`It began at ${time(since)}. If its cause is over, it clears within ${delay}. If not, ${advice ?? `this still holds: ${completeCommands(source, meaning)}`}`;
   return { kind: 'alarm', title, detail };
 }

@@ -4,7 +4,7 @@ import { unavailable } from '../../core/failures/failure.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { elapsed, formatDuration, type Instant, seconds } from '../../core/time.ts';
-import { formatCommand } from './action.ts';
+import { completeCommands, formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { hasPostgres } from './catalog.ts';
 import { formatAge, formatCount } from './format.ts';
@@ -42,16 +42,15 @@ export interface WaitingGroup {
 const pageLimit = 40;
 
 /** Returns `undefined` for a project without `postgres`. */
-export async function readPostgres({
-  database,
-  catalog,
-}: Source): Promise<Section<PostgresBacklog> | undefined> {
-  if (database) return readSection(() => readPostgresBacklog(database, pageLimit));
+export async function readPostgres(source: Source): Promise<Section<PostgresBacklog> | undefined> {
+  const { database, catalog } = source;
+  if (database) {
+    const backlog = await readSection(() => readPostgresBacklog(database, pageLimit));
+    if (backlog.kind !== 'failed') return backlog;
+    return { ...backlog, reason: completeCommands(source, backlog.reason) };
+  }
   if (!hasPostgres(catalog)) return undefined;
-  return {
-    kind: 'failed',
-    reason: 'Only your config knows the database. Pass --config.',
-  };
+  return { kind: 'failed', reason: 'Only your config knows the database. Pass --config.' };
 }
 
 /** @param name - leaves out the messages for the queues that `source.catalog` doesn't have */
@@ -78,7 +77,7 @@ export async function checkPostgres(source: Source, name?: string): Promise<read
       title: say`Messages wait in the outbox in PostgreSQL`,
       detail: say`Group ${late.group} has ${formatCount(late.rows, 'message')} for ${late.target}, and the first has waited ${age}. ${cause}`,
       link: { label: 'Open events', to: { kind: 'events' } },
-      command: formatCommand({ commandOptions: [] }, 'outbox list', [], { postgres: true }),
+      command: formatCommand({ program: source.program }, 'outbox list', [], { postgres: true }),
     },
   ];
 }

@@ -13,6 +13,8 @@ export interface Source {
   readonly backend: Backend;
   readonly queues: QueueAdmin;
   readonly catalog: Catalog;
+  /** The words that start lanekeeper in the user's shell, such as `npx --no-install lanekeeper`. */
+  readonly program: string;
   /** The options with which a command reaches this source, such as `--stack shop`. */
   readonly commandOptions: readonly string[];
   /** @default nothing can be submitted, notified or corrected, because the project's config is not loaded */

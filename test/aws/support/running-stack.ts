@@ -74,6 +74,7 @@ export async function startRunningStack(
     backend,
     queues: new SqsQueueAdmin(),
     catalog: await readDeployedCatalog(backend, env),
+    program: 'lanekeeper',
     commandOptions: ['--stack', 'shop'],
     aws: { region: 'us-east-1', endpoint },
     checks: createJobChecks(jobs),

@@ -114,7 +114,9 @@ describe('an error', () => {
   ])('such as %s is printed, with the exit code %d', (error, code, expectedLines) => {
     const lines: string[] = [];
 
-    expect(reportError({ log: (line) => lines.push(line) }, 'x', error)).toBe(code);
+    expect(
+      reportError({ program: 'lanekeeper', log: (line) => lines.push(line) }, 'x', error),
+    ).toBe(code);
     expect(lines).toEqual(expectedLines);
   });
 

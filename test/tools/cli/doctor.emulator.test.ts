@@ -133,6 +133,22 @@ describe('lanekeeper doctor for a stack', () => {
     ]);
   });
 
+  it('prints repairs that reach the emulator, and never AWS', async () => {
+    const arn = await readQueueArn(await createFifoQueue({ MessageRetentionPeriod: '345600' }));
+    const [region, account, name] = arn.split(':').slice(3);
+    const env = {
+      ...deploymentEnv({ ...deployment.settings, targets: { 'job-bare': arn } }),
+      LANEKEEPER_MAPPINGS: JSON.stringify({ 'job-bare': 'container' }),
+    };
+
+    const { stdout } = await doctor([], env);
+
+    expect(stdout).toContain(
+      `: aws --region ${region} --endpoint-url ${emulatorEndpoint} sqs set-queue-attributes --queue-url ${emulatorEndpoint}/${account}/${name} `,
+    );
+    expect(stdout).not.toContain('amazonaws.com');
+  });
+
   it('reports malformed mappings once', async () => {
     const env = { ...deploymentEnv(deployment.settings), LANEKEEPER_MAPPINGS: '[' };
 

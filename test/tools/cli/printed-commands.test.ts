@@ -1,6 +1,102 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
+import { findProgram } from '../../../lib/tools/cli/program.ts';
+import { createApi } from '../../../lib/tools/console/routes.ts';
+import { aimRepairs } from '../../../lib/tools/doctor/finding.ts';
+import { completeCommands } from '../../../lib/tools/operations/action.ts';
 import { quoteForShell } from '../../../lib/tools/operations/format.ts';
+import { runCli } from '../../support/cli.ts';
+import { startProject } from '../operations/project.ts';
+
+const program = 'npx --no-install lanekeeper';
+
+describe('a printed command', () => {
+  const underNpm = (script: string) => ({
+    npm_config_user_agent: 'npm/11',
+    npm_lifecycle_event: script,
+  });
+
+  it.each([
+    ['npx', underNpm('npx'), program],
+    ['npm run doctor', underNpm('doctor'), program],
+    ['npm run lanekeeper', underNpm('lanekeeper'), 'npm run lanekeeper --'],
+    [
+      'npx --package',
+      { ...underNpm('npx'), npm_config_package: './a.tgz' },
+      'npx --yes --package=./a.tgz lanekeeper',
+    ],
+    ['/shop/node_modules/.bin/lanekeeper', {}, program],
+    ['/usr/local/bin/lanekeeper', {}, 'lanekeeper'],
+  ])('works in the shell that has run %s', (start, env, expected) => {
+    expect(findProgram(env, start)).toBe(expected);
+  });
+
+  it.each(['--help', 'queues send --help', 'status --wrong', 'status', 'groups retry payout ada'])(
+    'begins as the user’s own did, in the output of %s',
+    async (line) => {
+      const source = { ...startProject().source, program, readAlarms: undefined };
+
+      const { stdout, stderr } = await runCli(line.split(' '), { program, source });
+
+      expect(stdout + stderr).toContain(program);
+      expect(stdout + stderr).not.toMatch(/("| {2})lanekeeper /);
+    },
+  );
+
+  it.each([
+    ['--stack shop --region eu-west-1', undefined, ' --stack shop --region eu-west-1'],
+    ['--stack shop', 'http://127.0.0.1:1', ' --stack shop --endpoint http://127.0.0.1:1'],
+    // With `--endpoint`, the command would no longer find a `dev` that runs on an emulator.
+    ['--data', 'http://127.0.0.1:1', ''],
+  ])(
+    'of an error reaches the same deployment as %s with the endpoint %s',
+    async (flags, url, end) => {
+      const settings = { program, source: startProject().source, env: { AWS_ENDPOINT_URL: url } };
+
+      const { stderr } = await runCli(`jobs show payout gone ${flags}`.split(' '), settings);
+
+      expect(stderr).toContain(`"${program} jobs list payout${end}"`);
+    },
+  );
+
+  it('of an error in the console reaches its deployment', async () => {
+    const source = { ...startProject().source, program };
+    const api = createApi({ getSource: () => source, canWrite: false });
+
+    const response = await api.request(`/job?id=payout-${'0'.repeat(32)}`);
+
+    expect(await response.text()).toContain(`${program} jobs list NAME --stack shop`);
+  });
+
+  it('is complete in the reason why status could not read PostgreSQL', async () => {
+    const database = { call: () => Promise.reject(new Error('Run "lanekeeper postgres sql"')) };
+    const source = { ...startProject().source, program, database };
+
+    expect((await runCli(['status'], { source })).stdout).toContain(`"${program} postgres sql"`);
+  });
+
+  it.each(['dev', 'postgres sql', 'outbox list --postgres', 'doctor --stack shop'])(
+    'gets no option that it refuses or has already: %s',
+    (words) => {
+      const style = { program, commandOptions: ['--stack', 'shop'] };
+
+      expect(completeCommands(style, `Run "lanekeeper ${words}"`)).toBe(
+        `Run "${program} ${words}"`,
+      );
+    },
+  );
+});
+
+describe('a repair of doctor on AWS', () => {
+  it('names the region in each of its commands, and keeps the URL of its queue', () => {
+    const call = 'sqs a --queue-url https://sqs.eu-west-1.amazonaws.com/1/q';
+    const message = `Change that: aws ${call} && aws sqs b`;
+
+    expect(aimRepairs({ level: 'error', code: 'a', message }, 'eu-west-1').message).toBe(
+      `Change that: aws --region eu-west-1 ${call} && aws --region eu-west-1 sqs b`,
+    );
+  });
+});
 
 describe('a backslash in a printed command', () => {
   it.each([

@@ -63,9 +63,7 @@ describe('lanekeeper dev', () => {
     expect(statSync(join(cwd, '.lanekeeper/dev.env')).mode & 0o777).toBe(0o600);
     expect(readFileSync(join(cwd, '.lanekeeper/.gitignore'), 'utf8')).toBe('*\n');
     expect(twice.stderr).toMatch(/^dev-running: lanekeeper dev is already running in this folder/);
-    expect(dead.stderr).toMatch(
-      /^dev-unreachable: .* Start it with "npx --no-install lanekeeper dev"/,
-    );
+    expect(dead.stderr).toMatch(/^dev-unreachable: .* Start it with "lanekeeper dev"/);
   });
 
   it('starts although another program has its last process id, with a new token for a new port', async () => {

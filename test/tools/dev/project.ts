@@ -32,6 +32,7 @@ export async function startProject(source: string, settings: Partial<DevConsoleS
     NODE_OPTIONS: '--conditions=lanekeeper-source',
   };
   const running = await startDevWithConsole({
+    program: 'lanekeeper',
     workers: 1,
     ...settings,
     config,

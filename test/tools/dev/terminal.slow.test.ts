@@ -15,7 +15,14 @@ function openTerminal(hasColor = false) {
   const write = (_: string, text: string) => {
     output += text;
   };
-  const terminal = new Terminal({ clock, cwd: '/shop', hasColor, getColumns: () => 12, write });
+  const terminal = new Terminal({
+    program: 'npx --no-install lanekeeper',
+    clock,
+    cwd: '/shop',
+    hasColor,
+    getColumns: () => 12,
+    write,
+  });
   return {
     terminal,
     show(event: DevEvent, times = 1) {
@@ -43,6 +50,14 @@ const outcome = (
   outcome: kind,
   text: `inv-1 ${kind}`,
   ...fields,
+});
+
+it('prints a command that works for a group whose key begins with a dash', () => {
+  const { show, take } = openTerminal();
+
+  show(outcome('blocked', { error, group: '-100123' }));
+
+  expect(take()).toContain(': npx --no-install lanekeeper groups retry -- invoice -100123\n');
 });
 
 it('says how jobs and messages have ended, with only the frames of the user’s code', async () => {
@@ -124,7 +139,7 @@ it('prints an error once and counts its repeats, until a reload', () => {
 
   show(outcome('retrying', { error }), 58);
   show(outcome('failed', { error }), 12);
-  show(outcome('blocked', { error, command: 'retry' }));
+  show(outcome('blocked', { error, group: 'ada' }));
   waitForCount();
   show({ kind: 'reloaded', files: ['/shop/a.ts'], added: ['b'], removed: [], environment: {} });
   show(outcome('failed', { error }));
@@ -133,7 +148,7 @@ it('prints an error once and counts its repeats, until a reload', () => {
     'invoice   inv-1 retrying',
     'TypeError: no vat',
     'invoice   inv-1 blocked',
-    'To continue: retry',
+    'To continue: npx --no-install lanekeeper groups retry invoice ada',
     'invoice   57 more attempts and 12 failed jobs with that TypeError',
     'reloaded  a.ts, added b',
     'invoice   inv-1 failed',

@@ -89,6 +89,7 @@ export function startProject(settings: LocalSettings<never, 'manual'> = {}) {
     ...ofDev,
     kind: 'deployment',
     name: 'shop',
+    program: 'lanekeeper',
     commandOptions: ['--stack', 'shop'],
     readAlarms: async () => [],
   };

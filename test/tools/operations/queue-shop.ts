@@ -36,6 +36,7 @@ export function startShop() {
     kind: 'deployment',
     name: 'shop',
     checks: undefined,
+    program: 'lanekeeper',
     commandOptions: ['--stack', 'shop'],
   };
   const work = () => local.clock.advance(seconds(1));

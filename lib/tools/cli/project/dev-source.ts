@@ -23,9 +23,10 @@ export function selectDev({ env, cwd }: Shell, options: DeploymentOptions): stri
 }
 
 /** @throws Failure `setting-malformed`, `dev-unreachable` or `dev-refused` */
-export async function connectToDev(url: string): Promise<Source> {
+export async function connectToDev({ program }: Shell, url: string): Promise<Source> {
   const backend = onAws({ observe: () => {} });
   const dev = new DevConnection(url);
   const project = await dev.call<Pick<Source, 'name' | 'catalog'>>('dev/describeProject');
-  return { ...project, kind: 'dev', backend, queues: createDevQueueAdmin(dev), commandOptions: [] };
+  const queues = createDevQueueAdmin(dev);
+  return { ...project, kind: 'dev', backend, queues, program, commandOptions: [] };
 }

@@ -59,6 +59,7 @@ export async function startScene() {
         throw new Error('AccessDenied: your role lacks sqs:GetQueueAttributes');
       },
     },
+    program: 'lanekeeper',
     commandOptions: ['--stack', 'payouts-prod'],
     aws: { region: place.region },
     readAlarms: async () => [],

@@ -5,6 +5,7 @@ import { Card } from '../components/card.tsx';
 import { Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { NowContext, Time } from '../components/time.tsx';
+import { useSource } from '../shell/source.ts';
 import { usePoll } from '../use-poll.ts';
 
 const columns: readonly Column<WaitingGroup>[] = [
@@ -27,6 +28,7 @@ const columns: readonly Column<WaitingGroup>[] = [
 
 /** It has a request of its own, so that a database that doesn't answer keeps nothing else from being shown. */
 export function PostgresBacklog() {
+  const { program } = useSource();
   const section = usePoll('postgres', () => readBody(api.postgres.$get())).answer?.data;
   if (section === undefined) return null;
   if (section.kind === 'failed')
@@ -42,7 +44,7 @@ export function PostgresBacklog() {
       {groups.some(({ block }) => block) && (
         <p class="note">
           The relay keeps trying. To give up on a message, run{' '}
-          <code>lanekeeper outbox drop ID --postgres</code>.
+          <code>{program} outbox drop ID --postgres</code>.
         </p>
       )}
     </Card>

@@ -14,10 +14,7 @@ const createOutcome = (kind: ActionOutcome['kind'], message: string): ActionOutc
   message: [message],
 });
 
-const missing = createOutcome(
-  'refused',
-  'There is no such job. Find jobs with "lanekeeper jobs list NAME".',
-);
+const missing = createOutcome('refused', 'There is no such job. Look for it in the list of jobs.');
 
 /** @param existing - the job that had the key already */
 export function describeSubmission(existing: JobRow | undefined): ActionOutcome {
