@@ -47,9 +47,8 @@ export function listWaitingMessages(memory: Memory, now: Instant) {
 }
 
 function describeStoredMessage(message: StoredMessage, now: Instant) {
-  const { id, body, dedupId, receiveCount, visibleAt } = message;
-  const label = findLabel(body) ?? dedupId;
-  return { id, label, isInFlight: receiveCount > 0 && visibleAt > now };
+  const { id, body, receiveCount, visibleAt } = message;
+  return { id, label: findLabel(body), isInFlight: receiveCount > 0 && visibleAt > now };
 }
 
 /**

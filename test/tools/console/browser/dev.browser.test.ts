@@ -69,6 +69,28 @@ describe('the button that sends a message', () => {
     expect(received).toMatchObject([{ body: 'no JSON' }]);
   });
 
+  it('offers the last message again, also after a visit to another page, but not after a reload', async () => {
+    const page = await open(startWithQueue(true).dev, 'queue?name=orders');
+    const dialog = page.getByRole('dialog');
+    async function openDialog() {
+      await page.getByRole('button', { name: 'Send a message' }).click();
+      await page.getByText('sent as it is').waitFor();
+      return Promise.all(['Group', 'Body'].map((label) => dialog.getByLabel(label).inputValue()));
+    }
+    await openDialog();
+    await dialog.getByLabel('Group').fill('Quito');
+    await dialog.getByLabel('Body').fill('{"id": 7}');
+    await dialog.getByRole('button', { name: 'Send' }).click();
+    await page.getByText('The message is sent').waitFor();
+
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await page.getByRole('link', { name: 'orders' }).click();
+
+    expect(await openDialog()).toEqual(['Quito', '{"id": 7}']);
+    await page.reload();
+    expect(await openDialog()).toEqual(['console', '{}']);
+  });
+
   it('is missing on a deployment', async () => {
     const page = await open(toDeployment(startWithQueue(true).dev), 'queue?name=orders');
 

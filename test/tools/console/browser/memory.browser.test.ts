@@ -1,6 +1,6 @@
 // What only the console of services in memory shows.
 
-import { defineQueue } from 'lanekeeper';
+import { defineQueue, seconds } from 'lanekeeper';
 import * as v from 'valibot';
 import { describe, it, onTestFinished } from 'vitest';
 import { startLocalSource } from '../../../support/local-source.ts';
@@ -31,6 +31,33 @@ describe('the console of services in memory', () => {
 
     await page.getByRole('row', { name: /^Quito.*refund-1/ }).waitFor();
   });
+
+  it.each([{ id: 'edit-1' }, { sku: 'a' }])(
+    'shows the id that the log has for the message %j',
+    async (body) => {
+      const ids: string[] = [];
+      const edits = defineQueue({
+        name: 'edits',
+        schema: v.unknown(),
+        async handle({ record }) {
+          ids.push(record.messageId);
+          throw new TypeError('no price');
+        },
+      });
+      const { local, dev } = startLocalSource({ queues: [edits] });
+      onTestFinished(async () => local[Symbol.asyncDispose]());
+      await local.queue(edits).send(body, { group: 'Quito' });
+      await local.clock.advance(seconds(1));
+      const page = await openTab();
+
+      await page.goto(`${await serve(dev)}queue?name=edits`);
+
+      await page
+        .getByRole('row', { name: `…${ids[0]?.slice(-6)}` })
+        .getByTitle(`${ids[0]}`)
+        .waitFor();
+    },
+  );
 
   it('leads from its menu to the rows of a table', async () => {
     const { local, url, page } = await start();

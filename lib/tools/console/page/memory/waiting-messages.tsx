@@ -68,7 +68,10 @@ function MessageLane({ messages, count, failingIds }: Group & { failingIds: read
           <div key={id} class={(isFailing && 'holder red') || (isRunning ? 'holder blue' : '')}>
             {isFailing && <RotateCw role="img" aria-label="Failing" />}
             {isRunning && <Play role="img" aria-label="In flight" />}
-            <span>{label}</span>
+            <span title={id}>
+              {label}
+              {label && <br />}…{id.slice(-6)}
+            </span>
           </div>
         );
       })}

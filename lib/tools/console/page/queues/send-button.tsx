@@ -1,7 +1,8 @@
 import { Send } from 'lucide-preact';
-import type { Action, Field } from '../actions/action.ts';
+import type { Action, Field, Values } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { api, readBody } from '../api.ts';
+import { useOverlays } from '../shell/overlays.tsx';
 import { useSource } from '../shell/source.ts';
 
 const label = 'Send a message';
@@ -9,15 +10,17 @@ const label = 'Send a message';
 /** Only `dev` has this button, and only for the queues to which the user's own code sends. */
 export function SendButton({ name }: { name: string }) {
   const { kind, catalog } = useSource();
+  const { lastMessages } = useOverlays();
   const queue = catalog.queues.find((other) => other.name === name && other.kind === 'queue');
   if (kind !== 'dev' || queue === undefined) return null;
-  const createAction = () => createSending(name, queue.address.endsWith('.fifo'));
+  const createAction = () => createSending(name, queue.address.endsWith('.fifo'), lastMessages);
   return <ActionButton label={label} Icon={Send} alwaysOpensDialog createAction={createAction} />;
 }
 
-function createSending(queue: string, isFifo: boolean): Action {
-  const groupField: Field = { kind: 'text', name: 'group', label: 'Group', initial: 'console' };
-  const bodyField: Field = { kind: 'json', name: 'body', label: 'Body', initial: '{}' };
+function createSending(queue: string, isFifo: boolean, lastMessages: Map<string, Values>): Action {
+  const last = { group: 'console', body: '{}', ...lastMessages.get(queue) };
+  const groupField: Field = { kind: 'text', name: 'group', label: 'Group', initial: last.group };
+  const bodyField: Field = { kind: 'json', name: 'body', label: 'Body', initial: last.body };
   const effects = [['The body is sent as it is. Only the handler checks it.']];
   return {
     label,
@@ -28,7 +31,10 @@ function createSending(queue: string, isFifo: boolean): Action {
       effects,
       isPossible: true,
     }),
-    apply: ({ group, body = '' }) =>
-      readBody(api.dev.message.$post({ json: { queue, group, body } })),
+    apply(values) {
+      lastMessages.set(queue, values);
+      const { group, body = '' } = values;
+      return readBody(api.dev.message.$post({ json: { queue, group, body } }));
+    },
   };
 }

@@ -2,6 +2,7 @@ import { X } from 'lucide-preact';
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
+import type { Values } from '../actions/action.ts';
 import { Banner } from '../components/banner.tsx';
 import type { Tone } from '../components/looks.ts';
 
@@ -9,6 +10,8 @@ interface Overlays {
   /** Without a dialog, it closes the open one. */
   showDialog(dialog: VNode | undefined): void;
   showToast(toast: Toast): void;
+  /** What a dialog last sent to each queue. Bodies may be personal, so they are not put into the browser's storage. */
+  readonly lastMessages: Map<string, Values>;
 }
 
 interface Toast {
@@ -24,7 +27,7 @@ export const useOverlays = (): Overlays => useContext(OverlaysContext);
 export function OverlaysProvider({ children }: { children: ComponentChildren }) {
   const [dialog, showDialog] = useState<VNode>();
   const [toast, showToast] = useState<Toast>();
-  const overlays = useMemo(() => ({ showDialog, showToast }), []);
+  const overlays = useMemo(() => ({ showDialog, showToast, lastMessages: new Map() }), []);
   // A link in a dialog leads away from it.
   const { url } = useLocation();
   useLayoutEffect(() => showDialog(undefined), [url]);
