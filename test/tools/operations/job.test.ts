@@ -343,7 +343,7 @@ describe('the waterfall of a job', () => {
       succeeded: 1,
       failed: 1,
       open: 1,
-      examples: [{ error: 'bank-refused' }, { reason: 'notification' }],
+      examples: [{ error: 'bank-refused' }, { reason: 'notification' }, { status: 'succeeded' }],
     });
   });
 });

@@ -205,8 +205,9 @@ function formatSpan(
 
 function formatChildren({ name: step, count: children, progress }: ChildrenView) {
   const counts = progress?.kind === 'read' ? progress.value : undefined;
-  // The failed children come first, and the unfinished ones last.
-  const ends = [counts?.examples[0], counts?.examples.at(-1)].flatMap((child) =>
+  // The failed children come first, then the unfinished ones, and then those that have succeeded.
+  const last = counts?.examples.findLast(({ status }) => status !== 'succeeded');
+  const ends = [counts?.examples[0], last].flatMap((child) =>
     child ? `${child.id} (${child.status})` : [],
   );
   return {

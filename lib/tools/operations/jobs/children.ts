@@ -15,7 +15,7 @@ import type { ChildrenProgress, ChildrenView } from './views.ts';
  */
 const maxCountedByDefault = { children: 500, steps: 2 };
 
-const maxExamples = 4;
+const maxExamples = { failed: 4, open: 4, total: 10 } as const;
 
 export interface ChildrenSettings {
   /** Also counts the outcomes of many children. @default false */
@@ -55,10 +55,10 @@ async function readProgress(
   for await (const batch of readBatches(store, job, step)) children.push(...batch.children);
   const listIds = (outcome: boolean | undefined) =>
     children.filter(({ hasSucceeded }) => hasSucceeded === outcome).map(({ id }) => id);
-  const [failed, open] = [listIds(false), listIds(undefined)];
-  const succeeded = children.length - failed.length - open.length;
-  const someFailed = failed.slice(0, open.length > 0 ? maxExamples - 1 : maxExamples);
-  const { jobs } = await readRows(store, [...someFailed, ...open].slice(0, maxExamples));
+  const [failed, open, done] = [listIds(false), listIds(undefined), listIds(true)];
+  const succeeded = done.length;
+  const ids = [...failed.slice(0, maxExamples.failed), ...open.slice(0, maxExamples.open), ...done];
+  const { jobs } = await readRows(store, ids.slice(0, maxExamples.total));
   const examples = jobs.map((child) => summarizeJob(child, clock.now()));
   // A child that its parent has yet to create is in no batch, and counts as open.
   return { succeeded, failed: failed.length, open: count - succeeded - failed.length, examples };

@@ -134,7 +134,7 @@ export interface ChildrenProgress {
   /** Includes those that were cancelled. */
   readonly failed: number;
   readonly open: number;
-  /** A few of the failed children, and then of the open ones. */
+  /** A few of the failed children, then of the open ones, and then of those that have succeeded. */
   readonly examples: readonly JobSummary[];
 }
 
