@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { addDuration } from '../../../lib/core/time.ts';
 import {
   defineConsumer,
   defineJob,
@@ -10,6 +11,7 @@ import {
   seconds,
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
+import { VirtualClock } from '../../../lib/local/time/virtual-clock.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
 import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
 import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
@@ -83,6 +85,36 @@ describe('a failing message', () => {
 
     expect(stdout).toMatch(/\np-9 +TypeError .*\n {2}\$ lanekeeper groups show scans p-9\n/);
   });
+
+  it('is counted in the first line of status before it has an alert, with the command for its error', async () => {
+    const { send, lanekeeper } = await startParcels();
+    await send('scans');
+    const one = await lanekeeper('status');
+    await send('polled');
+
+    expect(one.stdout).toMatch(/^1 message is being retried\n.*\$ lanekeeper status scans\n$/s);
+    expect(one.code).toBe(0);
+    expect((await lanekeeper('status')).stdout).toMatch(/^2 messages are being retried\n/);
+    expect((await lanekeeper('status batches')).stdout).toMatch(/^No recorded failure/);
+  });
+
+  it.each([5, 12, 60])(
+    'is said to have been due %i min ago, and status never advises itself',
+    async (late) => {
+      const { local, source, send } = await startParcels();
+      await send('scans');
+      const now = addDuration(local.clock.now(), minutes(late + 0.5));
+      const backend = { ...source.backend, clock: new VirtualClock(now) };
+      const lanekeeper = createCli({ ...source, backend });
+
+      const { stdout } = await lanekeeper('status scans');
+
+      expect(stdout).toMatch(/^1 (message is being retried|thing needs attention)\n/);
+      expect(stdout).not.toContain('lanekeeper status scans');
+      for (const line of ['status scans', 'groups show scans p-9', 'groups retry scans p-9'])
+        expect((await lanekeeper(line)).stdout).toContain(`was due ${late} min ago`);
+    },
+  );
 
   it('shows that it crashes its process, with the request id of the crash, and can be skipped', async () => {
     const crashedIn: (string | undefined)[] = [];

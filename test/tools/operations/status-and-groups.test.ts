@@ -43,6 +43,15 @@ describe('lanekeeper status', () => {
     expect([calm.code, blind.code]).toEqual([0, 1]);
   });
 
+  it('says that a job is being retried, and how to see its error', async () => {
+    const { source, submit } = startProject();
+    await submit('busy', 'retry');
+
+    const { stdout } = await createCli(source)('status');
+
+    expect(stdout).toMatch(/^1 job is being retried\n.*\$ lanekeeper status payout --stack shop/s);
+  });
+
   it('does not give the first error of a retrying job as its last', async () => {
     const { local, source, submit } = startProject();
     await submit('busy', 'retry');

@@ -142,6 +142,8 @@ function describeNextAttempt(message: FailingMessageView, now: Instant): string 
   if (isOverdue(message, now))
     return `The next attempt was due ${distance}, so its queue is paused or behind, or the message is gone`;
   if (message.isSkipped) return 'It was skipped, and becomes a dead letter at its next delivery';
+  if (elapsed(message.nextAttemptAt, now) > safetyMargin)
+    return `The next attempt was due ${distance}`;
   if (elapsed(now, message.nextAttemptAt) < seconds(1)) return 'The next attempt is about now';
   // An operator retries a message that is due in 13 minutes, and SQS makes it visible at once. Its row still says
   // 13 minutes until a worker has the message, so we can't promise that time.
@@ -246,6 +248,8 @@ async function bringAttemptForward(
   const isVisible =
     !isDue && !mayBeRunning && (await source.queues.makeVisible(queue.address, receiptHandles));
   if (reading.kind === 'read' && reading.value === 'paused') return 'after you resume its queue';
+  if (elapsed(nextAttemptAt, now) > safetyMargin)
+    return `at its next attempt, which was due ${formatDistance(nextAttemptAt, now)}`;
   if (isDue) return 'at its next attempt, which is about to begin or has begun';
   if (isVisible) return 'now';
   const reason = mayBeRunning

@@ -74,7 +74,8 @@ const columns: readonly Column<FailingMessageView>[] = [
 ];
 
 function NextAttempt({ nextAttemptAt }: FailingMessageView) {
-  return nextAttemptAt > useNow() ? <Time time={nextAttemptAt} as="distance" /> : <>now</>;
+  const distance = <Time time={nextAttemptAt} as="distance" />;
+  return nextAttemptAt > useNow() ? distance : <>was due {distance}</>;
 }
 
 export function MessageButtons({ message }: { message: FailingMessageView }) {
