@@ -25,7 +25,7 @@ export class OwnRequests {
     return this.#allowance <= 0 || this.#running > 0;
   }
 
-  /** Call this if the time has run out during a request of ours that isn't measured. */
+  /** Blames a timeout, now or later, on a request of ours that isn't measured. */
   markTimeUsedUp(): void {
     this.#allowance = 0;
   }

@@ -4,7 +4,7 @@ import { fatal } from '../failures/failure.ts';
  * A decimal from DynamoDB with more digits than a JavaScript number can hold.
  *
  * `String(value)` has all its digits, and `Number(value)` rounds it. In a write it is stored as the same number.
- * If your schema refuses a row that has any, it gets the row again with all of them rounded. `when` still compares
+ * If your schema refuses a row with such numbers, we round them and parse the row again. `when` still compares
  * the stored digits.
  */
 export class LongDecimal {

@@ -8,7 +8,7 @@ import { addTables, findFunction, grantCaller } from './callers.ts';
 
 /** Grants the reads of `createTables`, and remembers the tables that a container's `LANEKEEPER_TABLES` must name. */
 export class GrantedTables {
-  /** Those of functions are left out, because a container in another stack imports each table that it names. */
+  /** The tables granted to roles. With those of functions, a container's stack would import tables it never reads. */
   #ofRoles: NameMap = {};
 
   grant(grantee: iam.IGrantable, granted: Readonly<Record<string, HandlerTable>>): iam.Grant {

@@ -11,7 +11,7 @@ import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { isCandidate, isPlainData } from '../../core/values/values.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
 
-/** So many files take up to 12 KB of the job's row. */
+/** Twenty files take up to 12 KB of the job's row. */
 const maxFiles = 20;
 
 /**

@@ -203,7 +203,7 @@ async function deleteOrphans(sweep: Sweep, job: JobRow): Promise<boolean> {
   return isFinished;
 }
 
-/** Lists a job's uploads except those that it needs. If an operator erased its data, it lists the inputs too. */
+/** Lists a job's uploads except those that it needs. If the job was erased, it lists the inputs too. */
 async function* listUnneededObjects({ bucket }: Sweep, job: JobRow) {
   const neededKeys = new Set(listNeededKeys(job));
   for await (const key of bucket.list(getIncarnationPrefix(job)))

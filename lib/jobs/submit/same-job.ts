@@ -6,7 +6,7 @@ type JobInput = Partial<Pick<JobRow, 'id' | 'key' | 'input' | 'inputKey' | 'orig
 
 /** Compares two jobs with the same key. @throws Failure `job-key-conflict` if their inputs differ */
 export function requireSameJob(existing: JobInput, submitted: JobInput): void {
-  // A job that an operator has erased has no input left to compare.
+  // An erased job has no input left to compare.
   if (existing.input === undefined && existing.inputKey === undefined) return;
   // After a correction, both the original input and the new one are accepted.
   if ([hashInput(existing), existing.originalInputHash].includes(hashInput(submitted))) return;

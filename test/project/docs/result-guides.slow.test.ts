@@ -72,7 +72,7 @@ describe('"Keep only the newest result"', () => {
     await local.jobs.retry(render, 'memo:1');
 
     expect(await readAfterCleanup(local)).toBe('text 2');
-    expect(await local.jobs.get(render, 'memo:1')).toMatchObject({ output: { obsoleteKey: 'memo:1' } });
+    expect(await local.jobs.get(render, 'memo:1')).toMatchObject({ output: { obsoleteJobKey: 'memo:1' } });
     expect(await listKeys(local.backend.bucket)).toHaveLength(2);
   });
 
@@ -102,7 +102,7 @@ describe('"Keep only the newest result"', () => {
     expect(await readAfterCleanup(local)).toBe('text 2');
     expect(await local.jobs.get(render, 'memo:1')).toMatchObject({
       generation: 2,
-      output: { obsoleteKey: 'memo:1' },
+      output: { obsoleteJobKey: 'memo:1' },
     });
   });
 
