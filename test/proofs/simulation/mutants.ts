@@ -3,6 +3,7 @@ import { registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { batchMutants } from './batch-mutants.ts';
 import { containerMutants } from './container-mutants.ts';
+import { fileMutants } from './file-mutants.ts';
 import { lineMutants } from './line-mutants.ts';
 import { neighbourMutants } from './neighbour-mutants.ts';
 import { retentionMutants } from './retention-mutants.ts';
@@ -237,6 +238,7 @@ export const mutants: Mutants = {
     },
   ],
 
+  ...fileMutants,
   ...retentionMutants,
   ...stepMutants,
   ...containerMutants,

@@ -1,6 +1,7 @@
 import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { findRecord, listRecords } from '../../../../lib/jobs/row/records.ts';
-import { type Checker, findWrittenJobs, type JobChange } from './checker.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import { type Checker, findWrittenJobs, type JobChange, readJob } from './checker.ts';
 
 /** Checks that each child is created once, that a parent goes on only after all of them, and that a cancel reaches them. */
 export function createChildrenChecker(): Checker {
@@ -43,5 +44,20 @@ export function createChildrenChecker(): Checker {
   return {
     checkEffect: (effect) => findWrittenJobs(effect).map(recordChild).find(Boolean),
     checkJobChange: (change) => checkWakeUp(change) ?? checkCancellation(change),
+  };
+}
+
+/** Checks that a child is erased, or expires, only once its parent can never run again. */
+export function createErasedChildChecker(parts: LocalParts): Checker {
+  const hasEndedForGood = ({ status, parent, erasedAt }: JobRow) =>
+    erasedAt !== undefined || status === 'succeeded' || (status === 'cancelled' && !parent);
+  return {
+    checkJobChange({ before, after: child }) {
+      if (!child.parent || child.erasedAt === before.erasedAt) return undefined;
+      const parent = readJob(parts, child.parent.id);
+      if (parent?.incarnation !== child.parent.incarnation || hasEndedForGood(parent))
+        return undefined;
+      return `job ${child.id} was erased while its parent ${parent.id} was ${parent.status}`;
+    },
   };
 }

@@ -1,10 +1,11 @@
 import { type Envelope, parseEnvelope } from '../../../../lib/core/cloud-event.ts';
 import type { Bucket } from '../../../../lib/core/ports/bucket.ts';
-import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/candidates.ts';
+import { parseCandidateKey } from '../../../../lib/jobs/candidates.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { isSweepPending } from '../../../../lib/local/simulation/run.ts';
 import { readLocalJobs } from '../../../../lib/local/start-local.ts';
+import { listKeysToKeep } from './check-files.ts';
 import { findBlockedGroups, findLineLeftovers } from './check-lines.ts';
 
 /** Checks the jobs, events and objects once no work is left. Returns a description of each violation. */
@@ -62,7 +63,7 @@ async function checkObjects(bucket: Bucket, jobs: readonly JobRow[]): Promise<st
     if ((await bucket.head(key))?.checksum !== checksum)
       violations.push(`the result ${key} is missing or has changed`);
 
-  const neededKeys = new Set(jobs.flatMap(listNeededKeys));
+  const neededKeys = new Set(jobs.flatMap(listKeysToKeep));
   const unsweptJobs = new Set(jobs.filter((job) => job.mayHaveOrphans).map(({ id }) => id));
   for await (const key of bucket.list('results/')) {
     const attempt = parseCandidateKey(key);

@@ -1,7 +1,6 @@
 import type { StoreWrite } from '../../../../lib/core/ports/store.ts';
 import { tables } from '../../../../lib/core/resources/resources.ts';
 import type { TelemetryEvent } from '../../../../lib/core/telemetry/telemetry-event.ts';
-import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/candidates.ts';
 import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { EffectOf } from '../../../../lib/local/recorder.ts';
@@ -100,49 +99,6 @@ export function createWinnerChecker(parts: LocalParts): Checker {
       return `generation ${event.generation} of job ${job.id} reported ${event.kind}, but the job is ${formatJobState(job)}`;
     },
   };
-}
-
-/** Checks that workers share no object key, and that a result comes from the owner or a step and is never deleted. */
-export function createResultChecker(parts: LocalParts): Checker {
-  const uploadersByKey = new Map<string, string>();
-  return {
-    checkEffect(effect) {
-      if (effect.kind === 'delete') return checkDeletion(parts, effect.key);
-      if (effect.kind !== 'create') return undefined;
-      const { key, actor } = effect;
-      const firstUploader = uploadersByKey.get(key) ?? actor;
-      uploadersByKey.set(key, firstUploader);
-      if (firstUploader === actor || parseCandidateKey(key) === undefined) return undefined;
-      return `${actor} wrote ${key}, which ${firstUploader} had written before`;
-    },
-    checkJobChange({ before, after }) {
-      if (after.status !== 'succeeded' || before.status === 'succeeded') return undefined;
-      const foreign = after.result?.find(
-        ({ key }) => !belongsToAttempt(key, before) && !listNeededKeys(before).includes(key),
-      );
-      if (foreign === undefined) return undefined;
-      return `job ${after.id} has the result ${foreign.key}, but its owner was attempt ${before.attemptId} of generation ${before.generation}`;
-    },
-  };
-}
-
-function checkDeletion(parts: LocalParts, key: string): string | undefined {
-  const attempt = parseCandidateKey(key);
-  const job = attempt && readJob(parts, attempt.id);
-  if (job === undefined || job.erasedAt !== undefined) return undefined;
-  if (job.status === 'succeeded' && job.result?.some((file) => file.key === key))
-    return `${key} was deleted, but it is the result of job ${job.id}`;
-  if (listNeededKeys(job).includes(key))
-    return `${key} was deleted, but a saved step of job ${job.id} needs it`;
-  if (job.status === 'running' && belongsToAttempt(key, job))
-    return `${key} was deleted, but its attempt still owns job ${job.id}`;
-  return undefined;
-}
-
-function belongsToAttempt(key: string, job: JobRow): boolean {
-  const attempt = parseCandidateKey(key);
-  if (attempt?.incarnation !== job.incarnation) return false;
-  return attempt.generation === job.generation && attempt.attemptId === job.attemptId;
 }
 
 /** Checks that, in a run without faults or timeouts, a job without a line takes one write to claim and one to complete. */

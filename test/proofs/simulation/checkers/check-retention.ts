@@ -1,10 +1,10 @@
 import { durations } from '../../../../lib/core/resources/resources.ts';
-import { listNeededKeys } from '../../../../lib/jobs/candidates.ts';
 import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { getIncarnationPrefix } from '../../../../lib/jobs/row/row-format.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { toRecordedJob } from '../../../../lib/local/simulation/recorded-writes.ts';
+import { listKeysToKeep } from './check-files.ts';
 import type { Checker } from './checker.ts';
 import { hasFailedUnexpectedly } from './step-rules.ts';
 
@@ -20,7 +20,7 @@ export function createExpiryChecker({ settings, clock }: LocalParts): Checker {
   }
 
   function checkNoObjects(job: JobRow): string | undefined {
-    const key = job.inputKey ?? listNeededKeys(job)[0];
+    const key = job.inputKey ?? listKeysToKeep(job)[0];
     return key && `job ${job.id} has a time to live, which would leave its object ${key} behind`;
   }
 

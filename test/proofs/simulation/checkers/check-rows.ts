@@ -14,7 +14,8 @@ import { stepRules } from './step-rules.ts';
 export const rowChecker: Checker = {
   checkJobChange(change) {
     const { after } = change;
-    const before = isCommit(change) ? { ...change.before, version: after.version } : change.before;
+    const isInvisible = isCommit(change) || endsCleanupDelay(change);
+    const before = isInvisible ? { ...change.before, version: after.version } : change.before;
     const rule = Object.keys(rowRules).find((name) => !rowRules[name]?.({ before, after }));
     if (rule === undefined) return undefined;
     return `job ${after.id} went from ${formatJobState(change.before)} to ${formatJobState(after)}, which violates the rule "${rule}"`;
@@ -130,7 +131,7 @@ function waitsForMoreTime({ before, after }: RowTransition): boolean {
   return isShort && after.failures === before.failures && !isCrash({ before, after });
 }
 
-/** Whether the write is one of `job.commit`, which alone raises the version without a visible change. */
+/** Whether the write is one of `job.commit`, which raises the version without a visible change. */
 function isCommit({ before, after }: RowTransition): boolean {
   return (
     after.status === 'running' &&
@@ -140,6 +141,19 @@ function isCommit({ before, after }: RowTransition): boolean {
     toVisibleState(after) === toVisibleState(before)
   );
 }
+
+/** Whether an operator erases a job that code has erased, so that its files go at once. That raises the version too. */
+export function endsCleanupDelay({ before, after }: RowTransition): boolean {
+  return (
+    isErasedByCode(before) &&
+    before.sweptAt === before.erasedAt &&
+    after.sweptAt === undefined &&
+    after.version === before.version + 1
+  );
+}
+
+export const isErasedByCode = (job: JobRow): boolean =>
+  job.eraseReason === 'your code called jobs.erase';
 
 function isRetry({ before, after }: RowTransition): boolean {
   const isCancelledChild = before.status === 'cancelled' && before.parent !== undefined;

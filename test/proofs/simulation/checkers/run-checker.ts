@@ -6,8 +6,9 @@ import {
   findFailedConditions,
   toRecordedJob,
 } from '../../../../lib/local/simulation/recorded-writes.ts';
-import { createChildrenChecker } from './check-children.ts';
+import { createChildrenChecker, createErasedChildChecker } from './check-children.ts';
 import { checkEndState } from './check-end.ts';
+import { createErasedFilesChecker, createResultChecker } from './check-files.ts';
 import * as jobs from './check-jobs.ts';
 import { createLeaseChecker, createOutageChecker } from './check-leases.ts';
 import * as lines from './check-lines.ts';
@@ -24,7 +25,8 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     rowChecker,
     jobs.createOwnerChecker(parts),
     jobs.createWinnerChecker(parts),
-    jobs.createResultChecker(parts),
+    createResultChecker(parts),
+    createErasedFilesChecker(),
     createLeaseChecker(parts),
     createOutageChecker(parts),
     createStepChecker(parts),
@@ -39,6 +41,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     lines.createStartTimeChecker(),
     lines.createRoomChecker(parts),
     createChildrenChecker(),
+    createErasedChildChecker(parts),
     outbox.createPublicationChecker(),
     outbox.createGroupEventChecker(),
     outbox.createCommandChecker(),

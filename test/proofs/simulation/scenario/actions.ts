@@ -47,6 +47,8 @@ export interface SubmitAction extends JobReference {
   readonly sendsEarly?: true;
   /** The input is too large for the row. */
   readonly isLarge?: boolean;
+  /** If the job promotes a file, it promotes a second one with it. */
+  readonly hasSeveralFiles?: true;
 }
 
 /** Submits a list of jobs, whose keys start with `key`. */
@@ -62,6 +64,8 @@ export type JobAction = JobReference &
     | { readonly kind: 'cancel'; readonly force: boolean }
     | { readonly kind: 'retry-from'; readonly from: string }
     | { readonly kind: 'retry' | 'force-retry' | 'claim' | 'read' | 'erase' | 'expire' }
+    /** Calls `jobs.erase` for the job and its first child, whereas `erase` plays the command line. */
+    | { readonly kind: 'erase-from-code' }
   );
 
 export interface JobReference {

@@ -6,7 +6,8 @@ import {
 } from '../../../../lib/index.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { definePlainTable } from '../../../support/tables.ts';
-import { type JobName, jobs } from './jobs.ts';
+import { eraseFamily, temporaryKey } from './erasing.ts';
+import { declareTasks, type JobName, jobs } from './jobs.ts';
 import { retry } from './queues.ts';
 
 type TaskEvent = EventOf<(typeof jobs)[JobName]>;
@@ -58,14 +59,19 @@ export const consumers = [
   defineLogger('archiver'),
 ];
 
-/** Defines a consumer that appends the id of each event to a log for its job. */
+/** Defines a consumer that appends the id of each event to a log for its job. The archiver erases some jobs first. */
 function defineLogger(name: LoggerName) {
+  const erases = name === 'archiver';
   return defineConsumer({
     name,
     events: jobsByLogger[name],
-    uses: [consumerTable],
+    uses: [consumerTable, ...(erases ? declareTasks('ordered', 'child') : [])],
     retry,
-    handle: async (event, { done }) => done({ writes: [buildLogWrite(name, event)] }),
+    async handle(event, { done, jobs: client }) {
+      if (erases && event.job.key === temporaryKey)
+        await eraseFamily(client, { parent: jobs.ordered, child: jobs.child }, temporaryKey);
+      return done({ writes: [buildLogWrite(name, event)] });
+    },
   });
 }
 

@@ -15,6 +15,8 @@ import { getIncarnationPrefix } from '../../../../lib/jobs/row/row-format.ts';
 import { notifyJob, prepareNotification } from '../../../../lib/jobs/steps/waits/notifications.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import type { JobAction } from './actions.ts';
+import { eraseFamily } from './erasing.ts';
+import { checkChosenFiles, type TaskData } from './file-jobs.ts';
 import { jobs } from './jobs.ts';
 
 export async function performJobAction(
@@ -37,6 +39,8 @@ export async function performJobAction(
       return local.jobs.retry(job, key, { force: true });
     case 'erase':
       return eraseJob(local.backend, id, { reason: 'a user requested it' });
+    case 'erase-from-code':
+      return eraseFamily(local.jobs, { parent: job, child: jobs.child }, key);
     case 'read':
       return readResult(local, job, key);
     case 'claim':
@@ -74,11 +78,15 @@ async function notify(
 /** Reads a job and its result. Throws if the result is ready but incomplete. */
 async function readResult(local: SimulatedEnvironment, job: Job, key: string): Promise<void> {
   const view = await local.jobs.get(job, key);
-  if (view?.status !== 'succeeded' || view.file === undefined) return;
-  let size = 0;
-  for await (const chunk of view.file.open()) size += chunk.byteLength;
-  if (size !== view.file.size)
-    throw new Error(`the result of ${job.name} ${key} has ${size} of ${view.file.size} bytes`);
+  if (view?.status !== 'succeeded') return;
+  const [violation] = checkChosenFiles(`${job.name} ${key}`, view.files, view.output as TaskData);
+  if (violation !== undefined) throw new Error(violation);
+  for (const file of view.file ? [view.file] : Object.values(view.files)) {
+    let size = 0;
+    for await (const chunk of file.open()) size += chunk.byteLength;
+    if (size !== file.size)
+      throw new Error(`the result of ${job.name} ${key} has ${size} of ${file.size} bytes`);
+  }
 }
 
 /** Acts as a worker that tries to claim a job and then never runs it. If it finds an expired lease, it writes the crash. */

@@ -18,6 +18,14 @@ import { crashWorker } from '../../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
 import { checkCommits, runCommits } from './commit-jobs.ts';
+import { eraseFamily } from './erasing.ts';
+import {
+  checkChosenFiles,
+  completeWithFile,
+  type FileInput,
+  runAlbum,
+  type TaskData,
+} from './file-jobs.ts';
 import {
   notifications,
   runApproval,
@@ -44,17 +52,21 @@ export const behaviours = [
 ] as const;
 
 /** Only their own workloads pick these. `crashes` kills its process in every attempt. */
-const rareBehaviours = ['crashes', 'many-children', 'commits', 'approval-after-bug'] as const;
+const rareBehaviours = [
+  'crashes',
+  'many-children',
+  'commits',
+  'approval-after-bug',
+  'album',
+  'album-after-bug',
+  'erases',
+] as const;
 
 export type Behaviour = (typeof behaviours)[number] | (typeof rareBehaviours)[number];
 
-interface TaskInput {
+interface TaskInput extends FileInput {
   readonly behaviour: Behaviour;
   readonly group: string;
-}
-
-interface TaskData {
-  readonly generation: number;
 }
 
 type Task<Name extends string> = Job<Name, TaskInput, TaskData, typeof notifications>;
@@ -66,11 +78,11 @@ type TaskOptions = Pick<
 
 export type JobName = 'task' | 'other' | 'ordered' | 'limited' | 'held' | 'child';
 
-/** The jobs start each other, so they can't list each other's definitions. */
-const uses: readonly Usable[] = [
-  appTable,
-  ...['task', 'ordered', 'child'].map((name) => declareJob({ name, input: v.unknown() })),
-];
+/** The jobs start each other, and some runs replace them. So `uses` can't list their definitions. */
+export const declareTasks = (...names: readonly JobName[]): readonly Usable[] =>
+  names.map((name) => declareJob({ name, input: v.unknown() }));
+
+const uses: readonly Usable[] = [appTable, ...declareTasks('task', 'ordered', 'child')];
 
 /** All run the same code. They differ in their group and limit, and in the consumers that select their events. */
 function defineTasks(common: TaskOptions): { readonly [Name in JobName]: Task<Name> } {
@@ -117,6 +129,7 @@ function defineTask<Name extends string>(name: Name, options: TaskOptions): Task
     input: v.object({
       behaviour: v.picklist([...behaviours, ...rareBehaviours]),
       group: v.string(),
+      hasSeveralFiles: v.optional(v.boolean()),
     }),
     uses,
     notifications,
@@ -165,6 +178,13 @@ async function runTask(
       return runApprovalAfterBug(job);
     case 'two-waits':
       return runTwoWaits(job);
+    case 'album':
+      return runAlbum(job, 1);
+    case 'album-after-bug':
+      return runAlbum(job, 2);
+    case 'erases':
+      await eraseFamily(job.jobs, { parent: jobs.ordered, child: jobs.child }, job.key);
+      return { generation };
     case 'commits':
       return runCommits(job, jobs.ordered);
     case 'children':
@@ -212,7 +232,7 @@ async function runManyChildren(
 async function completeWithResult(job: Attempt<TaskInput>, text = `generation ${job.generation}`) {
   await job.writeFile('draft.txt', 'draft', plainText);
   const result = await job.writeFile('final.txt', text, plainText);
-  return job.complete({ file: result, output: { generation: job.generation } });
+  return completeWithFile(job, result);
 }
 
 function buildCounterWrite(idempotencyKey: string) {
@@ -230,6 +250,15 @@ export function checkJobs(local: SimulatedEnvironment): readonly string[] {
     if (job === undefined || job.erasedAt !== undefined) return [];
     return [...checkFailureCode(job), ...checkCounter(local, job), ...checkCommits(local, job)];
   });
+}
+
+/** Checks the files in the events of all jobs, also of erased ones. Returns a description of each violation. */
+export function checkEventFiles(local: SimulatedEnvironment): readonly string[] {
+  return Object.values(jobs)
+    .flatMap((job) => local.events(job as Task<'task'>))
+    .flatMap((event) =>
+      'files' in event ? checkChosenFiles(`event ${event.id}`, event.files, event.data) : [],
+    );
 }
 
 /** A job may fail because of its handler or its workers, but never because of an outage. */

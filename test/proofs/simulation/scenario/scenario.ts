@@ -16,7 +16,7 @@ import type { Action, SendAction } from './actions.ts';
 import { appTable, type BugStatus, buildBugStatusWrite } from './app-table.ts';
 import { checkConsumers, consumers } from './consumers.ts';
 import { performJobAction } from './job-actions.ts';
-import { checkJobs, expiringJobs, jobs, scheduledTask } from './jobs.ts';
+import { checkEventFiles, checkJobs, expiringJobs, jobs, scheduledTask } from './jobs.ts';
 import { checkNeighbours, hadOtherFaults } from './neighbours.ts';
 import { checkQueues, createQueues, type SentMessage } from './queues.ts';
 import { Submitter } from './submissions.ts';
@@ -96,6 +96,7 @@ class ScenarioRun implements ScenarioInstance<Action> {
       findReceiveLimit(this.#actions) !== undefined && hadOtherFaults(this.#local);
     const [violation] = [
       ...checkJobs(this.#local),
+      ...checkEventFiles(this.#local),
       ...checkConsumers(this.#local),
       ...checkQueues(this.#local, this.#sent, mayRunOutOfReceives),
       ...checkNeighbours(this.#local, this.#actions),

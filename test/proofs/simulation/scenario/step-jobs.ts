@@ -1,12 +1,13 @@
 import * as v from 'valibot';
 import { type Attempt, hours, minutes, permanent, seconds } from '../../../../lib/index.ts';
+import { completeWithFile, type FileInput } from './file-jobs.ts';
 
 /** No job waits for a comment. */
 export const notifications = { approval: v.string(), comment: v.string() };
 
 export const approvalTimeout = minutes(10);
 
-type Task = Attempt<unknown, never, typeof notifications>;
+type Task = Attempt<FileInput, never, typeof notifications>;
 
 const plainText = { contentType: 'text/plain' };
 
@@ -29,7 +30,7 @@ export async function runSteps(job: Task) {
   await job.step('flaky', () => {
     if (generation === 1) throw new Error('the first attempt throws');
   });
-  return job.complete({ file: result, output: { generation } });
+  return completeWithFile(job, result);
 }
 
 /** Takes one of two branches, depending on the outcome of a wait. */
@@ -63,5 +64,5 @@ export async function runTwoWaits(job: Task) {
     job.waitFor('approval', { timeout: approvalTimeout }),
     job.waitFor('approval', { timeout: hours(1.5), as: 'second-approval' }),
   ]);
-  return job.complete({ file: result, output: { generation } });
+  return completeWithFile(job, result);
 }

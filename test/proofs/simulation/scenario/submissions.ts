@@ -39,9 +39,14 @@ export class Submitter {
   /** Returns whether the job is new. */
   async #send(action: SubmitAction): Promise<boolean> {
     const { backend, clock } = this.#local;
-    const { key, behaviour, group, startIn } = action;
+    const { key, behaviour, group, startIn, hasSeveralFiles } = action;
     const job: Job = jobs[action.job];
-    const input = { behaviour, group, ...(action.isLarge && { padding: 'x'.repeat(17_000) }) };
+    const input = {
+      behaviour,
+      group,
+      ...(hasSeveralFiles && { hasSeveralFiles }),
+      ...(action.isLarge && { padding: 'x'.repeat(17_000) }),
+    };
     const start = startIn !== undefined && { startAt: toDate(addDuration(clock.now(), startIn)) };
     const request = { key, input, ...start };
     if (action.sendsEarly) return (await this.#local.jobs.submit(job, request)).created;

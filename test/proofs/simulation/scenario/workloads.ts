@@ -6,6 +6,7 @@ import { generateBrokenTarget, generateLossAtBrokenTarget } from './broken-targe
 import { generateBurst, generateOrderedBurst, generateWideBurst } from './bursts.ts';
 import * as containers from './container-workloads.ts';
 import { generateEarlySends, sendEarly } from './early-sends.ts';
+import * as erasure from './erasure-workloads.ts';
 import * as jobs from './job-workloads.ts';
 import * as lines from './line-workloads.ts';
 import { generateCrashingJob, generateFewReceives } from './neighbours.ts';
@@ -28,12 +29,14 @@ export const seedsPerRound = 100;
  * Generates either a random mix of actions, or a variation of a race that such a mix would rarely hit.
  *
  * The generators take turns, so that chance can't leave one out of a range of seeds. The turns that are left in a round
- * get a mix. Every fifth round runs in containers, and in every fifth the submitters send early.
+ * get a mix. Every fifth round runs in containers, in every fifth the submitters send early, and in every fifth the jobs
+ * have several files.
  */
 export function generateWorkload(random: Random, seed: number): Workload {
   const pick = new Picker(random);
   const workload = findTurn(seed)?.generate(pick) ?? generateMix(pick, { jobShare: 0.5 });
   const round = Math.floor(seed / seedsPerRound);
+  if (round % 5 === 2) return erasure.useFilesAndErase(workload);
   if (round % 5 === 3) return sendEarly(workload);
   return round % 5 === 4 ? containers.moveToContainers(workload) : workload;
 }
@@ -45,11 +48,11 @@ type Generator = (pick: Picker) => Workload;
 /**
  * Each line has a workload's turns per round, and the mutants that it must catch.
  *
- * Add lines at the end, also to give a workload more turns. Any other change of the turns moves the seeds of later lines.
+ * The round is full, so a new line takes a turn from the line above it. Any other change moves the seeds of later lines.
  */
 const generators: readonly [weight: number, generator: Generator, ...mutants: string[]][] = [
   [
-    3,
+    2,
     (pick) => generateMix(pick, { jobShare: 1 }),
     'progress-raises-version',
     'event-in-second-write',
@@ -57,9 +60,20 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
     'caught-step-runs-again',
     'timer-skips-shards',
   ],
+  [
+    1,
+    erasure.generateErasedFiles,
+    'file-of-step-swept',
+    'only-first-file-protected',
+    'only-first-file-promoted',
+    'erased-files-go-at-once',
+    'erased-files-stay',
+    'early-erasure-is-fatal',
+  ],
   [1, steps.generateCommits, 'commit-ignores-version', 'commit-throws-while-under-way'],
   [1, (pick) => generateMix(pick, { jobShare: 0.5 })],
-  [2, (pick) => generateMix(pick, { jobShare: 0 })],
+  [1, (pick) => generateMix(pick, { jobShare: 0 })],
+  [1, erasure.generateErasedFamily, 'erasure-ignores-parent'],
   [2, generateBurst, 'rest-of-group-acknowledged'],
   [2, jobs.generateZombieWorker],
   [1, jobs.generateStaleCompletion, 'unfenced-completion'],
@@ -95,7 +109,6 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [
     2,
     steps.generateBusyJob,
-    'file-of-step-swept',
     'notification-taken-twice',
     'last-wait-decides',
     'caught-step-runs-again',

@@ -1,0 +1,46 @@
+import type { Mutants } from './mutants.ts';
+
+const actions = 'lib/jobs/client/operator-actions.ts';
+
+/** Deliberate bugs in results with several files, and in `jobs.erase`. */
+export const fileMutants: Mutants = {
+  // The sweeper takes all files of a result but the first for orphans.
+  'only-first-file-protected': [
+    {
+      file: 'lib/jobs/candidates.ts',
+      find: 'job.result?.map(',
+      replace: 'job.result?.slice(0, 1).map(',
+    },
+  ],
+
+  // The row gets only the first of the files that the job's code chose.
+  'only-first-file-promoted': [
+    {
+      file: 'lib/jobs/handler/promote.ts',
+      find: 'Object.entries(copyFiles(call, files))',
+      replace: 'Object.entries(copyFiles(call, files)).slice(0, 1)',
+    },
+  ],
+
+  // The next sweep deletes the files of an erased job, while signed links still point to them.
+  'erased-files-go-at-once': [
+    { file: actions, find: 'delaysCleanup && { sweptAt: now }', replace: 'false' },
+  ],
+
+  // The sweeper never comes for the files of an erased job.
+  'erased-files-stay': [
+    { file: actions, find: '{ sweptAt: now }', replace: '{ mayHaveOrphans: undefined }' },
+  ],
+
+  // A consumer that is faster than the mark of its event gets a dead letter.
+  'early-erasure-is-fatal': [{ file: actions, find: 'throw ownOutage(', replace: 'throw fatal(' }],
+
+  // A child is erased while its parent is still waiting for the others.
+  'erasure-ignores-parent': [
+    {
+      file: 'lib/jobs/row/job-row.ts',
+      find: 'return !hasEnded(job) || canRunAgain(job);',
+      replace: 'return canRunAgain(job);',
+    },
+  ],
+};
