@@ -5,6 +5,7 @@ import { isOrphan, listNeededKeys } from '../../../lib/jobs/candidates.ts';
 import { hasEnded, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';
 import { testTime, toRow } from '../../support/job-rows.ts';
+import { endsCleanupDelay } from '../simulation/checkers/check-rows.ts';
 import { keepsNotification, leavesOnlyUnread } from '../simulation/checkers/step-rules.ts';
 import {
   type Attempt,
@@ -114,6 +115,7 @@ function checkChange(
 }
 
 function checkErasure(before: JobRow, after: JobRow): readonly string[] {
+  if (endsCleanupDelay({ before, after })) return [];
   if (before.erasedAt !== undefined) return ['a job is erased once'];
   if (keepsNotification(before)) return ['a job that keeps a notification is not erased'];
   if (!leavesOnlyUnread({ before, after }))

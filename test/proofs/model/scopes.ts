@@ -37,6 +37,11 @@ const retryFromStep: OperatorAction = {
   from: 'work',
 };
 const erase: OperatorAction = { kind: 'erase', reason: 'requested' };
+const eraseFromCode: OperatorAction = {
+  kind: 'erase',
+  reason: 'your code called jobs.erase',
+  delaysCleanup: true,
+};
 
 const approval = (id: string, json = 'true'): Notification => ({ name: 'approval', id, json });
 /** Two of these don't fit into one job. */
@@ -80,6 +85,13 @@ export const scopes = {
     attempts: 2,
     workerActions: ['succeed', 'fail'],
     operatorActions: [retry, erase],
+    hasMarks: true,
+  },
+  erasedFiles: {
+    ...base,
+    attempts: 2,
+    workerActions: ['upload', 'succeed'],
+    operatorActions: [eraseFromCode, erase],
     hasMarks: true,
   },
   sweeps: { ...base, workerActions: ['upload', 'succeed', 'fail'], hasMarks: true },

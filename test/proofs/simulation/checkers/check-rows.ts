@@ -144,9 +144,14 @@ function isCommit({ before, after }: RowTransition): boolean {
 
 /** Whether an operator erases a job that code has erased, so that its files go at once. That raises the version too. */
 export function endsCleanupDelay({ before, after }: RowTransition): boolean {
+  const isDelayed = before.sweptAt === before.erasedAt;
+  // The sweeper can overtake the operator's write.
+  const isSwept = !before.mayHaveOrphans;
   return (
     isErasedByCode(before) &&
-    before.sweptAt === before.erasedAt &&
+    isErasedByCode(after) &&
+    (isDelayed || isSwept) &&
+    after.mayHaveOrphans === true &&
     after.sweptAt === undefined &&
     after.version === before.version + 1
   );
