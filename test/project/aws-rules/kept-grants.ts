@@ -40,9 +40,6 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'postgres: sqs:SendMessage on dead letters',
   ],
   'Whoever uploads an object looks for it if the response is lost, or if it exists already': [
-    'caller of all jobs: s3:GetObject on inputs/',
-    'caller of some jobs: s3:GetObject on inputs/',
-    'handler: s3:GetObject on inputs/',
     'postgres: s3:GetObject on inputs/',
     'schedules: s3:GetObject on inputs/',
     'schedules: s3:ListBucket on bucket',

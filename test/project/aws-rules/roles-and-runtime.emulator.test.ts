@@ -7,6 +7,7 @@ import { arn } from '../../infra/company-stacks.ts';
 import { runCli } from '../../support/cli.ts';
 import { Account } from '../stacks/account.ts';
 import { deployShop, replayDeployedCalls, runShop } from './deployed-shop.ts';
+import { erasures } from './erasures.ts';
 import { findUnneededGrants } from './grants.ts';
 import { type AccessRequest, findRefused, removeDuplicates, toRoleArn } from './iam.ts';
 import { keptGrants, racingGrants } from './kept-grants.ts';
@@ -14,7 +15,7 @@ import { readOperatorPolicies, recordCalls } from './operator.ts';
 import { serveOutbox } from './outbox.ts';
 import { findRefusedCalls, type Replay } from './replay.ts';
 import { Runtime } from './runtime.ts';
-import { recordSimulatedCalls } from './simulated-calls.ts';
+import { recordSimulatedCalls, type SimulatedCall } from './simulated-calls.ts';
 import { replaySimulatedCalls } from './simulated-stack.ts';
 
 /** Together these need each grant that the simulation needs. Choose them anew when its workloads move to other seeds. */
@@ -26,11 +27,14 @@ const seeds = [
 const account = new Account();
 const runtime = new Runtime();
 let outbox: Awaited<ReturnType<typeof serveOutbox>>;
-let replays: Record<'shop' | 'functions' | 'containers', Replay>;
+let replays: Record<'shop' | 'functions' | 'containers' | 'erasures', Replay>;
+let erasureCalls: readonly SimulatedCall[];
 
 beforeAll(async () => {
-  const calls = await recordSimulatedCalls(seeds);
+  const calls = await recordSimulatedCalls([...seeds, erasures]);
+  erasureCalls = await recordSimulatedCalls([erasures]);
   const simulated = {
+    erasures: replaySimulatedCalls(erasureCalls, { runOn: 'lambda' }),
     functions: replaySimulatedCalls(calls, { runOn: 'lambda' }),
     containers: replaySimulatedCalls(calls, { runOn: 'container' }),
   };
@@ -73,6 +77,20 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     ['a deployed stack, with its callers', 'shop'],
   ] as const)('allows every call of %s', async (_, name) => {
     expect(await findRefusedCalls(replays[name])).toEqual([]);
+  });
+
+  it('allows a consumer, a job and a caller to read a large input, and to erase a job and its child', async () => {
+    const made = erasureCalls.map(
+      ({ by, action, resource, keys }) => `${by} ${action} ${keys ?? resource}`,
+    );
+    for (const by of ['archiver', 'job-task', 'caller'])
+      for (const call of [
+        's3:GetObject inputs/ordered',
+        'dynamodb:PutItem job#child',
+        'dynamodb:PutItem job#ordered',
+      ])
+        expect(made).toContainEqual(expect.stringContaining(`${by} ${call}`));
+    expect(await findRefusedCalls(replays.erasures)).toEqual([]);
   });
 
   it('refuses a call if any one grant is missing, except for those that are kept for a reason', async () => {

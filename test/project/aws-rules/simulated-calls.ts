@@ -1,7 +1,7 @@
-// Runs seeds of the fault simulation, and records each call to a port with the function that made it.
+// Runs seeds or plans of the fault simulation, and records each call to a port with the function that made it.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { planRun, type Scenario } from '../../../lib/local/simulation/plan.ts';
+import { type Plan, planRun, type Scenario } from '../../../lib/local/simulation/plan.ts';
 import { runPlan } from '../../../lib/local/simulation/run.ts';
 import type { Action } from '../../proofs/simulation/scenario/actions.ts';
 import { appTable } from '../../proofs/simulation/scenario/app-table.ts';
@@ -24,11 +24,12 @@ const actionsOfCallers = [
   'retry',
   'force-retry',
   'read',
+  'erase-from-code',
 ];
 
 /** Returns one call of each kind. Calls are of one kind if they differ only in hashes, ULIDs and numbers. */
 export async function recordSimulatedCalls(
-  seeds: readonly number[],
+  runs: readonly (number | Plan<Action>)[],
 ): Promise<readonly SimulatedCall[]> {
   const calls = new Map<string, SimulatedCall>();
   const currentAction = new AsyncLocalStorage<Action>();
@@ -47,9 +48,10 @@ export async function recordSimulatedCalls(
       }),
   };
 
-  for (const seed of seeds) {
-    const { violation } = await runPlan(watched, planRun(scenario, seed));
-    if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
+  for (const run of runs) {
+    const plan = typeof run === 'number' ? planRun(scenario, run) : run;
+    const { violation } = await runPlan(watched, plan);
+    if (violation !== undefined) throw new Error(`seed ${plan.seed}: ${violation}`);
   }
   return [...calls.values()];
 }
