@@ -59,6 +59,7 @@ describe('erasing a job', () => {
     await sweepHandler(backend)({}, createContext(backend));
 
     expect(erased).toMatchObject({ kind: 'already', left: 3 });
+    expect(backend.job('two', 'a')).toMatchObject({ eraseReason: 'request 7' });
     expect(await listKeys(backend.bucket, '')).toEqual([]);
   });
 

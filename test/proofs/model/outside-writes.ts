@@ -22,8 +22,6 @@ import { draftJob, testTime } from '../../support/job-rows.ts';
 import type { Writer } from './write-rules.ts';
 
 const now = testTime(0);
-/** A sweep in the very millisecond of an erasure would look like the delay of `jobs.erase`. */
-const firstSweep = testTime(1);
 const retention = days(30);
 const noJitter = { fraction: () => 0 } as Random;
 
@@ -89,7 +87,7 @@ export function decideAsRelay(job: JobRow): OutsideDecision {
 /** The sweeper has deleted the job's orphans. Its second sweep comes just late enough to count. */
 export function decideAsSweeper(job: JobRow): OutsideDecision {
   const time =
-    job.sweptAt === undefined ? firstSweep : addDuration(job.sweptAt, jobDurations.resweepDelay);
+    job.sweptAt === undefined ? now : addDuration(job.sweptAt, jobDurations.resweepDelay);
   const isDue = hasEnded(job) && job.mayHaveOrphans && job.dueKey?.startsWith('clean#');
   const write = isDue ? buildMark(job, countSweep(job, time), { now: time, retention }) : undefined;
   return {

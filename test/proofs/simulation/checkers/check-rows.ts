@@ -144,13 +144,9 @@ function isCommit({ before, after }: RowTransition): boolean {
 
 /** Whether an operator erases a job that code has erased, so that its files go at once. That raises the version too. */
 export function endsCleanupDelay({ before, after }: RowTransition): boolean {
-  const isDelayed = before.sweptAt === before.erasedAt;
-  // The sweeper can overtake the operator's write.
-  const isSwept = !before.mayHaveOrphans;
   return (
     isErasedByCode(before) &&
-    isErasedByCode(after) &&
-    (isDelayed || isSwept) &&
+    after.eraseReason !== undefined &&
     after.mayHaveOrphans === true &&
     after.sweptAt === undefined &&
     after.version === before.version + 1
@@ -158,7 +154,7 @@ export function endsCleanupDelay({ before, after }: RowTransition): boolean {
 }
 
 export const isErasedByCode = (job: JobRow): boolean =>
-  job.eraseReason === 'your code called jobs.erase';
+  job.erasedAt !== undefined && job.eraseReason === undefined;
 
 function isRetry({ before, after }: RowTransition): boolean {
   const isCancelledChild = before.status === 'cancelled' && before.parent !== undefined;
