@@ -3,10 +3,18 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { onAws } from '../../../lib/aws/index.ts';
-import { listKeys } from '../../jobs/helpers.ts';
 import { openExisting } from '../../../lib/core/ports/bucket.ts';
-import { type Consumer, days, defineConsumer, hours, type Job, type Queue, seconds } from '../../../lib/index.ts';
+import {
+  type Consumer,
+  days,
+  defineConsumer,
+  hours,
+  type Job,
+  type Queue,
+  seconds,
+} from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
+import { listKeys } from '../../jobs/helpers.ts';
 import { loadExample } from './examples.ts';
 
 type Links = { getLink(id: string, name: string): Promise<string | undefined> };
@@ -72,7 +80,9 @@ describe('"Keep only the newest result"', () => {
     await local.jobs.retry(render, 'memo:1');
 
     expect(await readAfterCleanup(local)).toBe('text 2');
-    expect(await local.jobs.get(render, 'memo:1')).toMatchObject({ output: { obsoleteJobKey: 'memo:1' } });
+    expect(await local.jobs.get(render, 'memo:1')).toMatchObject({
+      output: { obsoleteJobKey: 'memo:1' },
+    });
     expect(await listKeys(local.backend.bucket)).toHaveLength(2);
   });
 
@@ -138,6 +148,8 @@ describe('"Let another team read your events"', () => {
 
     const [, message] = local.queue(search).waiting();
     expect(JSON.parse(String(message?.body))).toEqual(shown);
-    expect(await text(openExisting(local.backend.bucket, JSON.parse(shown.resultfiles).page.key))).toBe('text 7');
+    expect(
+      await text(openExisting(local.backend.bucket, JSON.parse(shown.resultfiles).page.key)),
+    ).toBe('text 7');
   });
 });
