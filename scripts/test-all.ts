@@ -39,6 +39,7 @@ const lanes: readonly (readonly Step[])[] = [
     { command: 'npm run check -- workflows' },
     { command: 'npm run docs -- site' },
     { command: 'npm run check -- unused' },
+    { command: 'npm run test:suite -- mutation --dry-run lib/batch/run-batch.ts' },
     vitestStep('site'),
     vitestStep('postgres'),
     vitestStep('slow'),
