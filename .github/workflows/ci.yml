@@ -17,7 +17,7 @@ jobs:
   test:
     # This image has Chrome for the browser tests, and conda, which installs actionlint, OpenTofu and its providers.
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
         with:

@@ -38,6 +38,20 @@ describe('the npm scripts', () => {
       .filter(({ name, choice }) => !canRun(name, choice));
     expect(missing).toEqual([]);
   });
+
+  it('run in CI or in the weekly workflow, with every choice that ends by itself', () => {
+    const commands = [
+      readFileSync('scripts/test-all.ts', 'utf8').replaceAll("vitestStep('", 'test:suite -- '),
+      readFileSync('.github/workflows/weekly.yml', 'utf8'),
+      scripts['check']?.choices['pull-request']?.command,
+    ].join('\n');
+
+    const neverRun = Object.entries(scripts)
+      .flatMap(([name, { choices }]) => Object.keys(choices).map((key) => `${name} -- ${key}`))
+      .filter((command) => !commands.includes(command));
+
+    expect(neverRun).toEqual(['docs -- preview']);
+  });
 });
 
 describe('a script with choices', () => {

@@ -1,0 +1,53 @@
+# Runs the choices of scripts/choices.ts that CI leaves out, so that none of them breaks unnoticed. It hasn't run yet.
+name: Weekly
+
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    name: ${{ matrix.command }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - npm run test:suite -- mutation
+          - npm run test:suite -- model
+          - npm run test:suite -- scale
+          - npm run test:suite -- long-job
+          - npm run test:suite -- docker
+          - npm run test:suite -- coverage
+          - npm run simulate -- mutants
+          - npm run simulate -- retention
+          # CI runs a smaller size of these two.
+          - npm run test:suite -- kill
+          - npm run simulate -- faults
+          # These only have to work. Their timings and files are thrown away.
+          - npm run bench -- batch
+          - npm run bench -- cold
+          - npm run bench -- latency
+          - npm run bench -- postgres
+          - npm run bench -- worker
+          - npm run docs -- costs && npm run docs -- telemetry && npm run docs -- pictures
+          - npm run check -- pull-request
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          cache: npm
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends postgresql pgbouncer fonts-liberation
+      - run: npm ci
+      - run: ${{ matrix.command }}
