@@ -138,6 +138,14 @@ describe('a write of an attempt', () => {
     expect(interpretRefusal('running', { status: 'queued' }).kind).toBe('committed');
   });
 
+  it('counts as committed if an earlier send made the job wait, and the job was woken since', () => {
+    expect(interpretRefusal('waiting', { status: 'queued' }).kind).toBe('committed');
+  });
+
+  it('does not count as committed if DynamoDB has not responded', () => {
+    expect(interpretCommit(job, 'succeeded', { kind: 'unconfirmed' }).kind).toBe('unconfirmed');
+  });
+
   it('is neither committed nor superseded if a newer deployment changed the row', () => {
     expect(interpretRefusal('failed', { schema: 2 })).toEqual({ kind: 'newer-schema' });
   });

@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import { buildTransition } from '../../lib/jobs/engine/job-writes.ts';
+import { ticketKey } from '../../lib/jobs/row/entry-keys.ts';
+import type { EndedJob, JobRow } from '../../lib/jobs/row/job-row.ts';
+import {
+  beginWait,
+  create,
+  dropStartAt,
+  end,
+  fail,
+  grant,
+  interrupt,
+  type JobChange,
+  mendEnd,
+  retry,
+  waitForRate,
+  waitForRetry,
+  wake,
+} from '../../lib/jobs/transitions.ts';
+import { draftJob, queuedJob, runningJob, testTime } from '../support/job-rows.ts';
+
+const [submittedAt, now, later] = [testTime(0), testTime(10), testTime(20)];
+const group = 'group#ada';
+const limit = { line: 'limit#bank', key: 'bank', concurrency: 1 };
+const turn = { line: group, number: 0, version: 1 };
+const slot = { line: limit.line, number: 0, version: 1 };
+const failure = { code: 'busy', message: 'the bank is busy', facts: {} };
+const running = runningJob({ group, limit, turn, slot });
+
+const apply = (job: JobRow, change: JobChange, time = now) =>
+  buildTransition(job, change, time).job;
+
+describe('a new job', () => {
+  it('waits for its turn, its start time and a slot, in this order', () => {
+    let job = draftJob({ group, limit, startAt: later });
+
+    job = apply(job, create(job, submittedAt, 7), submittedAt);
+    expect(job).toMatchObject({ reason: 'group', entry: ticketKey(group, 7) });
+
+    job = apply(job, grant(job, turn, now));
+    expect(job).toMatchObject({ reason: 'time', wakeAt: later, waitedForTurn: [submittedAt, now] });
+
+    job = apply(job, wake(job, later), later);
+    expect(job).toMatchObject({ reason: 'limit', entry: { pk: limit.line } });
+
+    job = apply(job, grant(job, slot, later));
+    expect(job).toMatchObject({ status: 'queued', queuedVersion: job.version, turn, slot });
+  });
+
+  it('does not wait if its turn is free and its start time has just come', () => {
+    const draft = draftJob({ group, startAt: now });
+
+    const job = apply(draft, grant(draft, turn, now));
+
+    expect(job.status).toBe('queued');
+    expect(job).not.toHaveProperty('waitedForTurn');
+  });
+
+  it('starts as soon as it has its turn, if its start time was dropped', () => {
+    const waiting = queuedJob({ status: 'waiting', reason: 'group', group, startAt: later });
+    const job = apply(waiting, dropStartAt());
+
+    expect(apply(job, grant(job, turn, now)).status).toBe('queued');
+  });
+});
+
+describe('a job with a turn and a slot', () => {
+  it.each([
+    ['sleeps', () => beginWait(running, 'time', { wakeAt: later }), 'time', submittedAt],
+    ['waits for a retry', () => waitForRetry(running, later), 'retry', later],
+  ])('gives up only the slot if it %s, and then waits in line', (_, change, reason, place) => {
+    const job = apply(running, change());
+
+    expect(job).toMatchObject({ reason, turn, toRelease: [slot] });
+    expect(apply(job, wake(job, later)).entry?.sk).toContain(`#0${place}#`);
+  });
+
+  it('keeps both if it is interrupted, and keeps its rank for a later wait', () => {
+    const job = apply(running, interrupt(later));
+
+    expect(job).toMatchObject({ reason: 'retry', turn, slot });
+    expect(apply(job, wake(job, later))).not.toHaveProperty('retriedAt');
+  });
+
+  it('keeps both while it waits for the rate', () => {
+    const job = apply(queuedJob({ group, limit, turn, slot }), waitForRate(limit, later));
+
+    expect(job).toMatchObject({ reason: 'rate', wakeAt: later, turn, slot });
+    expect(apply(job, wake(job, later))).toMatchObject({
+      status: 'queued',
+      waitedForRate: [now, later],
+    });
+  });
+
+  it.each([
+    ['failed', undefined, [slot, turn]],
+    ['failed', 'block', [slot]],
+    ['succeeded', 'block', [slot, turn]],
+    ['cancelled', 'block', [slot, turn]],
+  ] as const)(
+    'frees the right ones if it ends as %s with onFailure %s',
+    (name, onFailure, freed) => {
+      const job = { ...running, onFailure };
+      const edited = { ...job, status: name } as EndedJob;
+
+      expect(apply(job, end(job, { name, data: undefined })).toRelease).toEqual(freed);
+      expect(apply(edited, mendEnd(edited)).toRelease).toEqual(freed);
+    },
+  );
+
+  it('frees both if it is cancelled before its slot was passed on', () => {
+    const job = apply(running, waitForRetry(running, later));
+
+    const cancelled = apply(job, end(job, { name: 'cancelled', data: undefined }));
+
+    expect(cancelled.toRelease).toEqual([slot, turn]);
+  });
+});
+
+describe('a failed job', () => {
+  const failJob = (job: JobRow) => apply(job, fail(job, failure, now));
+
+  it('is listed among the errors until it is cancelled', () => {
+    const job = failJob(running);
+
+    expect(job.errorKey).toContain('failed');
+    expect(apply(job, mendEnd(job as EndedJob))).toHaveProperty('errorKey');
+    expect(apply(job, end(job, { name: 'cancelled', data: {} }))).not.toHaveProperty('errorKey');
+  });
+
+  it('is retried in a new generation, without its failures or an earlier request to cancel', () => {
+    const job = failJob(runningJob({ failures: 3, cancelRequestedAt: now }));
+
+    const retried = apply(job, retry(job, later, undefined));
+
+    expect(retried).toMatchObject({ status: 'queued', generation: 2, failures: 0 });
+    expect(retried).not.toHaveProperty('cancelRequestedAt');
+    expect(retried).not.toHaveProperty('toRelease');
+  });
+
+  it('keeps the generation 0 at a retry if it has never run', () => {
+    const job = failJob(queuedJob());
+
+    expect(apply(job, retry(job, later, undefined)).generation).toBe(0);
+  });
+
+  it('needs only a slot for a retry if it blocks its group', () => {
+    const job = failJob({ ...running, onFailure: 'block' });
+
+    expect(apply(job, retry(job, later, undefined))).toMatchObject({ reason: 'limit', turn });
+  });
+});
