@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { type EndedRun, judgeError } from '../../lib/batch/retries/attempt-cost.ts';
+import { type EndedRun, judgeError, judgeTimeout } from '../../lib/batch/retries/attempt-cost.ts';
 import { resolveRetryPolicy } from '../../lib/batch/retries/retry-policy.ts';
 import { ownOutage } from '../../lib/core/failures/own-errors.ts';
 import { createMessageContext } from '../../lib/core/invocation/handler-context.ts';
@@ -37,6 +37,11 @@ const situations: Readonly<Record<string, Situation>> = {
 };
 
 function judge(of: EndedRun['of'], situation: Situation, unavailableFor = hours(23)) {
+  const run = { ...createRun(of, situation), unavailableFor };
+  return judgeError(run, situation.error ?? new Error('a bug')).kind;
+}
+
+function createRun(of: EndedRun['of'], situation: Situation): EndedRun {
   const backend = createTestBackend();
   const context = createMessageContext({
     lambdaContext: createContext(backend),
@@ -50,16 +55,15 @@ function judge(of: EndedRun['of'], situation: Situation, unavailableFor = hours(
   });
   if (situation.isTimeUp) context.abort(transient('deadline', 'the time is up'));
   if (situation.wereRequestsSlow) context.ownRequests.markTimeUsedUp();
-  const run = {
+  return {
     of,
     context,
     retry: resolveRetryPolicy(),
     handBackReason: situation.isShutDown && transient('shutdown', 'the worker shuts down'),
     hasProgressed: of === 'job' && situation.hasProgressed === true,
-    unavailableFor,
+    unavailableFor: hours(0),
     explainTimeout: () => transient('timed-out', 'it took too long'),
   };
-  return judgeError(run, situation.error ?? new Error('a bug')).kind;
 }
 
 describe('the table of what costs an attempt', () => {
@@ -80,6 +84,20 @@ describe('the table of what costs an attempt', () => {
     const expected = [cells.message, cells.job].map((cell) => cell?.replace('n/a', 'failure'));
 
     expect([judge('message', situation), judge('job', situation)]).toEqual(expected);
+  });
+
+  it('costs nothing if the code ignores a shutdown until its time is up', () => {
+    expect(judgeTimeout(createRun('message', { isShutDown: true })).kind).toBe('interruption');
+  });
+
+  it.each([
+    ['deadline', 'retry-uncounted', 'interruption'],
+    ['deadline', 'retry', 'failure'],
+    ['busy', 'retry-uncounted', 'failure'],
+  ] as const)('takes only a step that we put off for a timeout: %s, %s', (code, action, kind) => {
+    const error = new Failure(code, 'it did not run', { action });
+
+    expect(judge('job', { error, hasProgressed: true })).toBe(kind);
   });
 
   it('counts an outage as a failure once maxUnavailable is over', () => {
