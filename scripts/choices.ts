@@ -40,8 +40,8 @@ const suites = {
     `${node} test/proofs/long-job/main.ts`,
   ),
   scale: choice(
-    '100,000 jobs in memory',
-    `LANEKEEPER_SCALE=100000 ${vitest('slow')} test/jobs/scenarios/scale.slow.test.ts`,
+    '100,000 jobs in memory, or as many as LANEKEEPER_SCALE says',
+    `LANEKEEPER_SCALE=\${LANEKEEPER_SCALE:-100000} ${vitest('slow')} test/jobs/scenarios/scale.slow.test.ts`,
   ),
   model: choice('every state of each model of a job', `${node} test/proofs/model/main.ts`),
   mutation: choice(
