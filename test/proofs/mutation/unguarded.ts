@@ -29,6 +29,8 @@ export async function findUntestedConditions(
     return unhandledErrors.length === 0 && testModules.every((module) => module.ok());
   }
 
+  // Vitest sets the exit code when a test fails, but here the tests are meant to fail.
+  const { exitCode } = process;
   try {
     const untested: ConditionSite[] = [];
     for (const condition of conditions)
@@ -38,5 +40,6 @@ export async function findUntestedConditions(
     return untested;
   } finally {
     await vitest.close();
+    process.exitCode = exitCode;
   }
 }
