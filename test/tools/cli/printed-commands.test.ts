@@ -18,7 +18,7 @@ describe('a printed command', () => {
 
   it.each([
     ['npx', underNpm('npx'), program],
-    ['npm run doctor', underNpm('doctor'), program],
+    ['another npm script', underNpm('doctor'), program],
     ['npm run lanekeeper', underNpm('lanekeeper'), 'npm run lanekeeper --'],
     [
       'npx --package',
