@@ -81,7 +81,7 @@ describe('the way to a log', () => {
 
 describe('lanekeeper status without alarms', () => {
   it.each([
-    ['deployment', /middleware that throws.*: lanekeeper status NAME --stack shop$/],
+    ['deployment', /middleware that throws.*: lanekeeper status payout --stack shop$/],
     ['dev', /only in the output of "lanekeeper dev"/],
   ] as const)('says what it can’t see of a %s, and where to look', async (kind, line) => {
     const source = { ...startProject().source, kind, readAlarms: undefined };
