@@ -10,7 +10,7 @@ import { createJobId, type JobRow } from '../row/job-row.ts';
 import { type Permissions, requireUse } from '../tables/uses.ts';
 import { changeJob } from './operator-actions.ts';
 
-const action = { kind: 'erase', reason: undefined, delaysCleanup: true } as const;
+const action = { kind: 'erase', reason: undefined } as const;
 
 /** Code often erases a job that it has just cancelled or waited for. These give the relay time to publish its event. */
 const maxTries = 5;

@@ -37,7 +37,7 @@ const retryFromStep: OperatorAction = {
   from: 'work',
 };
 const erase: OperatorAction = { kind: 'erase', reason: 'requested' };
-const eraseFromCode: OperatorAction = { kind: 'erase', reason: undefined, delaysCleanup: true };
+const eraseFromCode: OperatorAction = { kind: 'erase', reason: undefined };
 
 const approval = (id: string, json = 'true'): Notification => ({ name: 'approval', id, json });
 /** Two of these don't fit into one job. */
