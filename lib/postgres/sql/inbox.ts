@@ -33,8 +33,11 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
   entry jsonb := request;
 begin
-  -- If a rollback times out, some ORMs reuse the connection, and our commit would save half of the earlier work. This error
-  -- aborts that work. Handlers that are still running may share a connection, as they do in a test's outer transaction.
+  -- Refuse a connection that a failed handler has left in its transaction. Otherwise:
+  -- 1. Handler A writes a debit, and fails before the credit.
+  -- 2. Its rollback times out, and the ORM returns the connection to the pool.
+  -- 3. Handler B gets that connection, and its commit saves the debit too.
+  -- Handlers that are still running may share a connection, as they do in a test's outer transaction.
   if not entry->'running' @> nullif(current_setting('lanekeeper.entered', true), '')::jsonb then
     raise exception 'an earlier handler or step failed on this connection, and was not rolled back. Remove query_timeout from the pool. If a test has one outer transaction, its adapter must roll back to a savepoint';
   end if;
