@@ -93,7 +93,10 @@ const loaders: Readonly<Record<string, () => Promise<Command>>> = {
 
 export const commands = Object.entries(loaders).map(([name, load]) => ({ name, load }));
 
-type Host = Omit<Shell, 'printResult' | 'printList' | 'commandOptions'>;
+/** The user's options that the commands which we print must repeat. */
+type RepeatedOptions = Pick<Shell, 'commandOptions' | 'configPath'>;
+
+type Host = Omit<Shell, 'printResult' | 'printList' | keyof RepeatedOptions>;
 
 /** Runs the command that `argv` starts with. Returns the exit code: 0 for success, 1 for failure, 2 for wrong usage. */
 export async function runCommand(argv: readonly string[], rawShell: Host): Promise<number> {
@@ -112,7 +115,7 @@ export async function runCommand(argv: readonly string[], rawShell: Host): Promi
   const args = argv.slice(match.name.split(' ').length);
   shell.progress.setDetail(() => match.name);
   if (flags.includes('--json')) shell.progress.end();
-  let commandOptions: readonly string[] = [];
+  let repeated: RepeatedOptions = { commandOptions: [] };
   try {
     const command = await match.load();
     if (wantsHelp) {
@@ -120,13 +123,14 @@ export async function runCommand(argv: readonly string[], rawShell: Host): Promi
       return 0;
     }
     const { values, positionals } = parseOptions(command, args);
-    commandOptions = listDeploymentFlags(shell, values);
+    const configPath = values['config']?.toString();
+    repeated = { commandOptions: listDeploymentFlags(shell, values), configPath };
     checkArgumentCount(command, positionals);
     const printing = addPrinters(shell, values['json'] === true);
-    const result = await command.run({ ...printing, commandOptions }, values, positionals);
+    const result = await command.run({ ...printing, ...repeated }, values, positionals);
     return result === 'succeeded' ? 0 : 1;
   } catch (error) {
-    return reportError({ ...shell, commandOptions }, match.name, error, flags.includes('--json'));
+    return reportError({ ...shell, ...repeated }, match.name, error, flags.includes('--json'));
   }
 }
 
@@ -145,7 +149,7 @@ function listDeploymentFlags({ env }: Host, { stack, region, endpoint }: Record<
   return Object.entries(flags).flatMap(([flag, value]) => (value ? [`--${flag}`, `${value}`] : []));
 }
 
-function addPrinters(host: Host, asJson: boolean): Omit<Shell, 'commandOptions'> {
+function addPrinters(host: Host, asJson: boolean): Omit<Shell, keyof RepeatedOptions> {
   const printList: Shell['printList'] = (items, lines) => {
     for (const line of asJson ? items.map((item) => JSON.stringify(item)) : lines) host.print(line);
   };

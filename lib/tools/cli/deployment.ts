@@ -58,7 +58,7 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
   const devUrl = selectDev(shell, options);
   const source =
     shell.source ?? (await (devUrl ? connectToDev(shell, devUrl) : connectToAws(shell, options)));
-  return { ...shell, source };
+  return { ...shell, source: { ...source, configPath: shell.configPath } };
 }
 
 /** Returns a source that shows the number of rows that it has read as progress. */

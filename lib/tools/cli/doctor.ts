@@ -5,7 +5,7 @@ import { requireRegion } from '../doctor/access-errors.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../doctor/check-database.ts';
 import { runDoctor } from '../doctor/doctor.ts';
 import { aimRepairs, type DoctorReport } from '../doctor/finding.ts';
-import { completeCommands } from '../operations/action.ts';
+import { completeCommands, formatCommand } from '../operations/action.ts';
 import { hasPostgres } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
@@ -71,7 +71,7 @@ async function checkDev(
 ): Promise<readonly DoctorReport[]> {
   const { catalog } = await connectToDev(shell, url);
   const checked = [
-    `lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "${shell.program} status" shows failing work`,
+    `lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "${formatCommand(shell, 'status')}" shows failing work`,
   ];
   const hasDatabase = config !== undefined || hasPostgres(catalog);
   const database = hasDatabase ? [await checkDatabase(shell, config, 'error')] : [];

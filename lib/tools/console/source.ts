@@ -25,7 +25,7 @@ export type SourceDescription = ReturnType<typeof describeSource>;
 /** Returns the facts that all pages need, such as those in the header. */
 export function describeSource(consoleSource: ConsoleSource) {
   const { canWrite, account, region, memory } = consoleSource;
-  const { kind, name, catalog, checks, program } = consoleSource.getSource();
+  const { kind, name, catalog, checks, program, configPath } = consoleSource.getSource();
   const { loadedAt, loadError } = consoleSource.getLoadState?.() ?? {};
   const abilities = {
     canWrite,
@@ -34,5 +34,6 @@ export function describeSource(consoleSource: ConsoleSource) {
     /** The page then asks for inputs, outputs, failure messages and bodies only after a click. */
     isDataHidden: kind === 'deployment',
   };
-  return { kind, name, account, region, catalog, program, loadedAt, loadError, ...abilities };
+  const commandStyle = { program, configPath };
+  return { kind, name, account, region, catalog, commandStyle, loadedAt, loadError, ...abilities };
 }

@@ -17,7 +17,7 @@ import type { Deployment, Services, Variables } from './services.ts';
 import { type SourceWatcher, watchSources } from './watch.ts';
 import { type ProcessSettings, readPlan, superviseWorker } from './worker-process.ts';
 
-export interface DevSettings extends Pick<Source, 'program'> {
+export interface DevSettings extends Pick<Source, 'program' | 'configPath'> {
   readonly services: Services;
   readonly env: ProcessSettings['env'];
   /** Each load reads this file's variables. Those of `env` win. @default none */
@@ -84,8 +84,9 @@ export class DevServer implements AsyncDisposable {
     const { plan, deployment, calls } = this.loaded;
     const { backend, queues, resources } = deployment;
     const catalog = createCatalog(plan, ({ localName }) => resources.queues[localName]?.arn ?? '');
-    const { program } = this.#settings;
-    return { kind: 'dev', name, backend, queues, catalog, ...calls, program, commandOptions: [] };
+    const { program, configPath } = this.#settings;
+    const style = { program, configPath, commandOptions: [] };
+    return { kind: 'dev', name, backend, queues, catalog, ...calls, ...style };
   }
 
   getLoadState() {

@@ -77,7 +77,7 @@ export async function checkPostgres(source: Source, name?: string): Promise<read
       title: say`Messages wait in the outbox in PostgreSQL`,
       detail: say`Group ${late.group} has ${formatCount(late.rows, 'message')} for ${late.target}, and the first has waited ${age}. ${cause}`,
       link: { label: 'Open events', to: { kind: 'events' } },
-      command: formatCommand({ program: source.program }, 'outbox list', [], { postgres: true }),
+      command: formatCommand(source, 'outbox list --postgres'),
     },
   ];
 }

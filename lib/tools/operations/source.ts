@@ -17,6 +17,8 @@ export interface Source {
   readonly program: string;
   /** The options with which a command reaches this source, such as `--stack shop`. */
   readonly commandOptions: readonly string[];
+  /** What the user has passed as `--config`. @default commands find the config by its usual name */
+  readonly configPath?: string | undefined;
   /** @default nothing can be submitted, notified or corrected, because the project's config is not loaded */
   readonly checks?: JobChecks | undefined;
   /** @default PostgreSQL is not read, because the project has none, or its config is not loaded */

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
+import { commands } from '../../../lib/tools/cli/commands.ts';
 import { findProgram } from '../../../lib/tools/cli/program.ts';
 import { createApi } from '../../../lib/tools/console/routes.ts';
 import { aimRepairs } from '../../../lib/tools/doctor/finding.ts';
-import { completeCommands } from '../../../lib/tools/operations/action.ts';
+import { completeCommands, formatCommand } from '../../../lib/tools/operations/action.ts';
 import { quoteForShell } from '../../../lib/tools/operations/format.ts';
 import { runCli } from '../../support/cli.ts';
 import { startProject } from '../operations/project.ts';
@@ -73,6 +74,33 @@ describe('a printed command', () => {
     const source = { ...startProject().source, program, database };
 
     expect((await runCli(['status'], { source })).stdout).toContain(`"${program} postgres sql"`);
+  });
+
+  it('of an error repeats the config that the user has named', async () => {
+    const line = 'outbox drop 7 --postgres --config src/shop.ts';
+
+    const { stderr } = await runCli(line.split(' '));
+
+    expect(stderr).toContain('"lanekeeper outbox list --postgres --config src/shop.ts"');
+  });
+
+  it('of status repeats the config that the user has named', async () => {
+    const source = { ...startProject().source, readAlarms: undefined };
+
+    const { stdout } = await runCli(['status', '--config', 'src/shop.ts'], { source });
+
+    expect(stdout).toMatch(/lanekeeper status \S+ --config src\/shop.ts --stack shop/);
+  });
+
+  it.each(commands)('repeats only the options that $name takes', async ({ name, load }) => {
+    const { options } = await load();
+    const style = { program, configPath: 'shop.ts', commandOptions: ['--stack', 'shop'] };
+    const readingConfig = 'postgres' in options ? `${name} --postgres` : name;
+
+    expect(formatCommand(style, name).includes('--stack shop')).toBe('stack' in options);
+    expect(formatCommand(style, readingConfig).includes('--config shop.ts')).toBe(
+      'config' in options,
+    );
   });
 
   it.each(['dev', 'postgres sql', 'outbox list --postgres', 'doctor --stack shop'])(

@@ -1,3 +1,4 @@
+import { formatCommand } from '../../../operations/action.ts';
 import { formatNumber } from '../../../operations/format.ts';
 import type { WaitingGroup } from '../../../operations/postgres.ts';
 import { api, readBody } from '../api.ts';
@@ -28,7 +29,7 @@ const columns: readonly Column<WaitingGroup>[] = [
 
 /** It has a request of its own, so that a database that doesn't answer keeps nothing else from being shown. */
 export function PostgresBacklog() {
-  const { program } = useSource();
+  const { commandStyle } = useSource();
   const section = usePoll('postgres', () => readBody(api.postgres.$get())).answer?.data;
   if (section === undefined) return null;
   if (section.kind === 'failed')
@@ -44,7 +45,7 @@ export function PostgresBacklog() {
       {groups.some(({ block }) => block) && (
         <p class="note">
           The relay keeps trying. To give up on a message, run{' '}
-          <code>{program} outbox drop ID --postgres</code>.
+          <code>{formatCommand(commandStyle, 'outbox drop ID --postgres')}</code>.
         </p>
       )}
     </Card>
