@@ -3,7 +3,7 @@ import { fatal } from '../../core/failures/failure.ts';
 import { isName, type JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Row, Store } from '../../core/ports/store.ts';
-import { tables, targets } from '../../core/resources/resources.ts';
+import { parseJobName, tables, targets } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { type Instant, milliseconds, parseIsoTime } from '../../core/time.ts';
@@ -211,7 +211,10 @@ async function* selectRows(store: Store, jobId: JobId | undefined): AsyncGenerat
   }
   const row = await store.read(tables.jobs, jobRowKey(jobId));
   if (row === undefined)
-    throw fatal('job-unknown', `there is no job ${jobId}. Run "lanekeeper jobs list NAME"`);
+    throw fatal(
+      'job-unknown',
+      `there is no job ${jobId}. Run "lanekeeper jobs list ${parseJobName(jobId)}"`,
+    );
   yield row;
 }
 

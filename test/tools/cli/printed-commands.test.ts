@@ -66,7 +66,7 @@ describe('a printed command', () => {
 
     const response = await api.request(`/job?id=payout-${'0'.repeat(32)}`);
 
-    expect(await response.text()).toContain(`${program} jobs list NAME --stack shop`);
+    expect(await response.text()).toContain(`${program} jobs list payout --stack shop`);
   });
 
   it('is complete in the reason why status could not read PostgreSQL', async () => {

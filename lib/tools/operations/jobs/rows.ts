@@ -1,6 +1,7 @@
 import { fatal } from '../../../core/failures/failure.ts';
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
+import { parseJobName } from '../../../core/resources/resources.ts';
 import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatError } from '../format.ts';
@@ -32,7 +33,10 @@ export async function readRows(store: Store, ids: readonly JobId[]): Promise<Row
 export async function requireJob(store: Store, id: JobId): Promise<JobRow> {
   const job = await readJobOrThrow(store, id);
   if (job !== undefined) return job;
-  throw fatal('job-missing', `there is no job ${id}. Find jobs with "lanekeeper jobs list NAME"`);
+  throw fatal(
+    'job-missing',
+    `there is no job ${id}. Find jobs with "lanekeeper jobs list ${parseJobName(id)}"`,
+  );
 }
 
 export const isJobId = (text: string): text is JobId =>
