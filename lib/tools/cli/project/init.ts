@@ -34,9 +34,8 @@ export const init = defineCommand({
     const tarball = findTarball(source, shell.cwd);
     if (ownPackage.private && !tarball) requireUrl(source);
     const copy = tarball && copyTarball(tarball, folder);
-    const names = copy
-      ? [copy, ...copyStarter(folder, `file:${copy}`)]
-      : copyStarter(folder, source);
+    const versions = { ...ownPackage.devDependencies, lanekeeper: copy ? `file:${copy}` : source };
+    const names = [...(copy ? [copy] : []), ...copyStarter(folder, versions)];
 
     const shownFolder = relative(shell.cwd, folder);
     shell.print('Created:');
@@ -101,10 +100,15 @@ function copyTarball(tarball: string, folder: string): string {
   return name;
 }
 
-/** Writes the files of `lib/tools/starter/` with the project's own name, and returns their paths in the project. */
-function copyStarter(folder: string, packageSpec: string): string[] {
+/**
+ * Writes the files of `lib/tools/starter/` with the project's own name, and returns their paths in the project.
+ *
+ * @param versions - these replace each `*` in its package.json, so that a project gets the packages that we have tested
+ */
+function copyStarter(folder: string, versions: Readonly<Record<string, string>>): string[] {
   const packageJson = readJson(join(starterFolder, '_package.json'));
-  packageJson.dependencies.lanekeeper = packageSpec;
+  for (const list of [packageJson.dependencies, packageJson.devDependencies])
+    for (const name of Object.keys(list)) list[name] = versions[name] ?? list[name];
   const dependencies = { ...packageJson.dependencies, ...packageJson.devDependencies };
   const projectName = chooseProjectName(basename(folder), Object.keys(dependencies));
 
