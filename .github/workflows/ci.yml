@@ -22,6 +22,8 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          # The suite `packed` asks git when package-lock.json last changed.
+          fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
           # The package must load on this version. Scripts run on the Node 24 that `npm ci` installs.

@@ -1,4 +1,4 @@
-import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, execFile, execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   cpSync,
@@ -16,8 +16,10 @@ import { promisify } from 'node:util';
 import { vi } from 'vitest';
 import { buildEnvWithoutAws } from '../../../scripts/emulators/client-env.ts';
 
-/** Nothing newer is installed, so that a release elsewhere can't break these tests. Move it when you update a dependency. */
-export const publishedBefore = new Date('2026-12-25');
+/** When we last updated a dependency. Nothing newer is installed, so that a release elsewhere can't break these tests. */
+export const publishedBefore = new Date(
+  execSync('git log -1 --format=%cI -- package-lock.json', { encoding: 'utf8' }).trim(),
+);
 
 /** A temporary folder that can use neither the packages nor the commands of this repository. */
 export class TempProject {
