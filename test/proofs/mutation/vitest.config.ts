@@ -30,8 +30,12 @@ export default defineConfig({
     include: [folder, 'jobs/scenarios', 'jobs/children', 'guarantees'].map(
       (name) => `test/${name}/**/*.test.ts`,
     ),
-    // These slow files take a few seconds each, and some rules have no other test.
-    exclude: ['**/!(rates|receives|unfinished-follow-ups|freeze-at-every-step).slow.test.ts'],
+    exclude: [
+      // These need a server.
+      '**/*.{aws,browser,emulator,postgres}.test.ts',
+      // Four slow files stay. They take a few seconds each, and some rules have no other test.
+      '**/!(rates|receives|unfinished-follow-ups|freeze-at-every-step).slow.test.ts',
+    ],
     isolate: false,
     bail: 1,
     setupFiles: 'test/support/setup.ts',
