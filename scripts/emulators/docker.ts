@@ -2,6 +2,7 @@
 // Starts an emulator from docker-compose.yml. `test` also runs the adapter tests against it and then stops it.
 import { spawnSync } from 'node:child_process';
 import { exitWithError } from '../process.ts';
+import { loadDynamoDb } from './localstack.ts';
 import { runAdapterTests } from './suites.ts';
 
 const endpoint = 'http://127.0.0.1:4566';
@@ -27,6 +28,8 @@ async function runTests(): Promise<number> {
   const code = runCompose('up', '--detach', '--wait');
   if (code !== 0) return code;
   try {
+    process.env['TEST_IN_DOCKER'] = '1';
+    if (emulator === 'localstack') await loadDynamoDb(endpoint);
     return await runAdapterTests(endpoint, emulator);
   } finally {
     runCompose('down');

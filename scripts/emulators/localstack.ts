@@ -66,7 +66,7 @@ async function startGateway(dynamodbEndpoint: string): Promise<Emulator> {
  * LocalStack loads a service at its first request, and answers a second one that arrives meanwhile with "no handler for
  * operation". Two test files begin by creating a table, so we send the first request ourselves.
  */
-async function loadDynamoDb(endpoint: string): Promise<void> {
+export async function loadDynamoDb(endpoint: string): Promise<void> {
   const headers = {
     'content-type': 'application/x-amz-json-1.0',
     'x-amz-target': 'DynamoDB_20120810.ListTables',
