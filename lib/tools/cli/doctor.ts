@@ -1,6 +1,8 @@
+import { pathToFileURL } from 'node:url';
 import { type DoctorSettings, resolveTargets } from '../../aws/settings.ts';
 import { isFailure } from '../../core/failures/failure.ts';
 import { targets } from '../../core/resources/resources.ts';
+import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { requireRegion } from '../doctor/access-errors.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../doctor/check-database.ts';
 import { runDoctor } from '../doctor/doctor.ts';
@@ -73,7 +75,7 @@ async function checkDev(
   const checked = [
     `lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "${formatCommand(shell, 'status')}" shows failing work`,
   ];
-  const hasDatabase = config !== undefined || hasPostgres(catalog);
+  const hasDatabase = hasPostgres(catalog) || (await mayHavePostgres(shell, config));
   const database = hasDatabase ? [await checkDatabase(shell, config, 'error')] : [];
   return [{ findings: [], checked }, ...database];
 }
@@ -91,7 +93,8 @@ async function checkDeployment(
   const { findings, checked } = await runDoctor(settings);
   const [region, url] = [await requireRegion(), shell.env['AWS_ENDPOINT_URL']];
   const report = { findings: findings.map((each) => aimRepairs(each, region, url)), checked };
-  if (config === undefined && !hasPostgresTarget(settings)) return [report];
+  const hasDatabase = hasPostgresTarget(settings) || (await mayHavePostgres(shell, config));
+  if (!hasDatabase) return [report];
   // An operator's machine often can't reach the database, so that is only a warning.
   return [report, await checkDatabase(shell, config, 'warning')];
 }
@@ -110,6 +113,18 @@ function hasPostgresTarget(settings: DoctorSettings): boolean {
   } catch {
     // `runDoctor` has reported a variable that can't be read.
     return false;
+  }
+}
+
+/** `--config` alone doesn't mean that a project has a database. Its config may only have an unusual path. */
+async function mayHavePostgres({ cwd }: Shell, config: string | undefined): Promise<boolean> {
+  if (config === undefined) return false;
+  try {
+    const { postgres } = await loadConfig(pathToFileURL(findConfigFile(config, cwd)));
+    return postgres !== undefined;
+  } catch {
+    // `checkDatabase` reports why the config can't be loaded.
+    return true;
   }
 }
 

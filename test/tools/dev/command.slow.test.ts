@@ -34,6 +34,7 @@ describe('lanekeeper dev', () => {
     await cli.waitForOutput(/greet +ada succeeded/);
     const shown = await runCli(['jobs', 'show', 'greet', 'ada'], { cwd });
     const checked = await runCli(['doctor'], { cwd });
+    const checkedWithConfig = await runCli(['doctor', '--config', 'lanekeeper.config.ts'], { cwd });
     const page = await runCli(['console', '--no-open'], { cwd });
     writeConfig(cwd, `throw new Error('half written');`);
     await cli.waitForOutput(/the last good code keeps running\n +Error: half written/);
@@ -41,6 +42,8 @@ describe('lanekeeper dev', () => {
     expect([submitted.code, shown.code, checked.code]).toEqual([0, 0, 0]);
     expect(shown.stdout).toContain('succeeded');
     expect(checked.stdout).toContain('lanekeeper dev answers');
+    expect(checkedWithConfig.stdout).toContain('status --config lanekeeper.config.ts');
+    expect(checkedWithConfig.stdout).toContain('errors: 0, warnings: 0');
     expect(page.stdout).toBe(`${url}\n`);
     expect(await (await fetch(`${url}api/source`)).text()).toContain('half written');
     expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });
