@@ -28,7 +28,8 @@ async function runTests(): Promise<number> {
   const code = runCompose('up', '--detach', '--wait');
   if (code !== 0) return code;
   try {
-    process.env['TEST_IN_DOCKER'] = '1';
+    // LocalStack's image has DynamoDB Local, so the tests must not expect the deviations of MiniStack from it.
+    process.env['EMULATOR_IN_DOCKER'] = '1';
     if (emulator === 'localstack') await loadDynamoDb(endpoint);
     return await runAdapterTests(endpoint, emulator);
   } finally {

@@ -19,7 +19,7 @@ const miniStackDeviations = [
 ];
 const deviations: Readonly<Record<string, readonly string[]>> = {
   ministack: miniStackDeviations,
-  localstack: process.env['TEST_IN_DOCKER'] ? [] : miniStackDeviations,
+  localstack: process.env['EMULATOR_IN_DOCKER'] ? [] : miniStackDeviations,
 };
 
 describe('the adapters of lanekeeper/aws', () => {
