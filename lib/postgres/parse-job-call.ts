@@ -82,6 +82,6 @@ function checkField(field: string, isValid: boolean): asserts isValid {
   if (isValid) return;
   throw fatal(
     'row-malformed',
-    `the row's body has no valid field ${field}, so postgres.submit, notify or cancel did not write it. Give it up with "lanekeeper outbox drop --postgres"`,
+    `the row's body has no valid field ${field}, so postgres.submit, notify or cancel did not write it. Give it up with "lanekeeper outbox drop ID --postgres"`,
   );
 }

@@ -59,7 +59,7 @@ describe('lanekeeper queues send', () => {
 
     const { stderr } = await runCli(['queues', 'send', 'count', '{}', '--group=A'], { env });
 
-    expect(stderr).toMatch(/"count" is the queue of a job.*jobs submit/);
+    expect(stderr).toMatch(/"count" is the queue of a job.*jobs submit count KEY/);
     expect(await receive()).toEqual([]);
   });
 

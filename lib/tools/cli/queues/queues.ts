@@ -35,7 +35,7 @@ export const queuesSend = defineCommand({
     const queue = await findQueue(source, name);
     if (queue.kind === 'job')
       throw usageError(
-        `"${name}" is the queue of a job, so a message would start nothing. Use "lanekeeper jobs submit"`,
+        `"${name}" is the queue of a job, so a message would start nothing. Use "lanekeeper jobs submit ${queue.jobs.includes(name) ? name : 'NAME'} KEY --input JSON"`,
       );
     const { arn } = await source.queues.describe(queue.address);
     const isFifo = arn.endsWith('.fifo');
