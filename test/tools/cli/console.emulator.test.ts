@@ -1,6 +1,6 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { deploymentEnv, runCli, spawnCli, unreachableEndpoint } from '../../support/cli.ts';
@@ -18,19 +18,20 @@ function createUnreachableEnv(target: string) {
 }
 
 describe('lanekeeper console', () => {
-  it.each([[[]], [['--write']], [['--config', resolve(config)]]])(
-    'names dev and --stack if it has nothing to show, with the options %j',
-    async (flags) => {
-      const cwd = mkdtempSync(join(tmpdir(), 'console-'));
-      onTestFinished(() => rmSync(cwd, { recursive: true }));
+  it.each([
+    [[], 'dev'],
+    [['--write'], 'dev'],
+    [['--config', config], `dev --config ${config}`],
+  ])('names dev and --stack if it has nothing to show, with the options %j', async (flags, dev) => {
+    const cwd = mkdtempSync(join(tmpdir(), 'console-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
 
-      expect(await runCli(['console', ...flags], { cwd })).toEqual({
-        code: 2,
-        stdout: '',
-        stderr: expect.stringMatching(/Pass --stack.*start "lanekeeper dev"/),
-      });
-    },
-  );
+    expect(await runCli(['console', ...flags], { cwd })).toEqual({
+      code: 2,
+      stdout: '',
+      stderr: expect.stringMatching(`Pass --stack.*start "lanekeeper ${dev}"`),
+    });
+  });
 
   it('passes its token to the browser in a private file, which it deletes at the end', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'browser-'));
