@@ -1,7 +1,6 @@
 import { assertNever } from '../../core/assert-never.ts';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
-import type { Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
-import { compareKeyValues } from '../../core/ports/table.ts';
+import type { Row, StoreWrite } from '../../core/ports/store.ts';
 import {
   checkNestingDepth,
   isSet,
@@ -20,48 +19,6 @@ import {
 import { isBytes, mapValues } from '../../core/values/json.ts';
 
 type FieldValue = Row[string];
-
-/**
- * Evaluates a condition as DynamoDB does: a comparison with a missing field or with another type is false, except for
- * `differs`.
- */
-export function evaluateCondition(condition: StoreCondition, row: Row | undefined): boolean {
-  switch (condition.kind) {
-    case 'absent':
-    case 'present': {
-      const value = condition.field === undefined ? row : row?.[condition.field];
-      return condition.kind === 'absent' ? value === undefined : value !== undefined;
-    }
-    case 'equals':
-      return compareValues(row?.[condition.field], condition.value) === 0;
-    case 'differs':
-      return compareValues(row?.[condition.field], condition.value) !== 0;
-    case 'at-most':
-      return Number(compareValues(row?.[condition.field], condition.value)) <= 0;
-    case 'at-least':
-      return Number(compareValues(row?.[condition.field], condition.value)) >= 0;
-    case 'less':
-      return compareValues(row?.[condition.field], condition.value) === -1;
-    case 'greater':
-      return compareValues(row?.[condition.field], condition.value) === 1;
-    case 'any':
-      return condition.alternatives.some((conditions) =>
-        conditions.every((inner) => evaluateCondition(inner, row)),
-      );
-    default:
-      return assertNever(condition);
-  }
-}
-
-/** Returns -1, 0 or 1, or `undefined` if the types differ. */
-function compareValues(actual: FieldValue, expected: RowValue): number | undefined {
-  if (actual === expected) return 0;
-  const isComparable =
-    (typeof actual === 'string' && typeof expected === 'string') ||
-    (isNumeric(actual) && isNumeric(expected)) ||
-    (isBytes(actual) && isBytes(expected));
-  return isComparable ? compareKeyValues(actual, expected) : undefined;
-}
 
 /**
  * Returns the row after a write, or `undefined` if there is none. It does not check the write's conditions.

@@ -1,5 +1,6 @@
 import { fatal, unavailable } from '../../core/failures/failure.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
+import { evaluateCondition } from '../../core/ports/evaluate-condition.ts';
 import { ensureScopeOpen, type InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { CommitResult, Row, RowQuery, Store, StoreWrite } from '../../core/ports/store.ts';
 import {
@@ -15,7 +16,7 @@ import {
 import { type IndexDefinition, jobIndexes, tables } from '../../core/resources/resources.ts';
 import { compareUtf8 } from '../../core/values/compare-utf8.ts';
 import { countRowBytes } from '../../core/values/dynamodb-json.ts';
-import { applyWrite, copyRow, evaluateCondition } from './apply-write.ts';
+import { applyWrite, copyRow } from './apply-write.ts';
 import type { ChangeStream, RowChange } from './change-stream.ts';
 import { checkIndexKeys, MemoryIndex } from './memory-index.ts';
 import { type CommitHooks, type HeldRow, RowHeldError } from './open-transaction.ts';

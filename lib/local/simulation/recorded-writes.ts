@@ -1,8 +1,8 @@
 // Recognizes what a recorded write was for, so that a trace can describe it.
 
+import { evaluateCondition } from '../../core/ports/evaluate-condition.ts';
 import type { Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../../jobs/row/job-row.ts';
-import { evaluateCondition } from '../dynamodb/apply-write.ts';
 
 /** Returns `undefined` for any row that is not a job. */
 export function toRecordedJob(row: Row | undefined): JobRow | undefined {

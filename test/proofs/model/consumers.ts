@@ -1,8 +1,9 @@
 import type { StoredEvent } from '../../../lib/core/cloud-event.ts';
+import { evaluateCondition } from '../../../lib/core/ports/evaluate-condition.ts';
 import type { Row, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { resolveTable } from '../../../lib/core/ports/table.ts';
 import type { JobRow } from '../../../lib/jobs/row/job-row.ts';
-import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';
+import { applyWrite } from '../../../lib/local/dynamodb/apply-write.ts';
 import { buildCursorWrite } from '../../../lib/queues/consumers/delta-projection.ts';
 import { buildSnapshotWrite } from '../../../lib/queues/consumers/snapshot-projection.ts';
 import { testTime } from '../../support/job-rows.ts';

@@ -1,9 +1,10 @@
+import { evaluateCondition } from '../../../lib/core/ports/evaluate-condition.ts';
 import type { Row, StoreCondition, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { canonicalJson } from '../../../lib/core/values/canonical-json.ts';
 import { days } from '../../../lib/index.ts';
 import { isOrphan, listNeededKeys } from '../../../lib/jobs/candidates.ts';
 import { hasEnded, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
-import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';
+import { applyWrite } from '../../../lib/local/dynamodb/apply-write.ts';
 import { testTime, toRow } from '../../support/job-rows.ts';
 import { endsCleanupDelay } from '../simulation/checkers/check-rows.ts';
 import { keepsNotification, leavesOnlyUnread } from '../simulation/checkers/step-rules.ts';
