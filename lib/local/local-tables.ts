@@ -2,7 +2,7 @@ import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { outageError } from '../core/ports/commit.ts';
 import { commitWithSubmissions } from '../jobs/submit/commit-submissions.ts';
-import { describeRefusal, prepareWrites } from '../jobs/submit/prepare-writes.ts';
+import { explainRefusal, prepareWrites } from '../jobs/submit/prepare-writes.ts';
 import { createTableReader, type Tables } from '../jobs/tables/reader.ts';
 import type { Usable } from '../jobs/tables/uses.ts';
 import type { Writes } from '../jobs/tables/writes.ts';
@@ -14,6 +14,7 @@ export interface LocalTables extends Tables {
 }
 
 export function createLocalTables(backend: Backend): LocalTables {
+  const { store } = backend;
   const call = 'local.tables.commit';
   return {
     ...createTableReader(backend),
@@ -21,11 +22,10 @@ export function createLocalTables(backend: Backend): LocalTables {
       const prepared = await prepareWrites({ backend, call, maxWrites: 100 }, list);
       const writes = prepared.map(({ write }) => write);
       // Nothing would stop a second send from applying the writes again, so a lost response is an error.
-      const commit = await commitWithSubmissions(writes, (all) => backend.store.commit(all));
+      const commit = await commitWithSubmissions(store, writes, (all) => store.commit(all));
       if (commit.kind === 'committed') return;
       if (commit.kind === 'unconfirmed') throw outageError(`the response to ${call} was lost`);
-      const { message, facts } = describeRefusal(call, prepared[commit.index]);
-      throw fatal('condition-failed', message, { facts });
+      throw explainRefusal(call, prepared[commit.index], commit.row, fatal);
     },
   };
 }

@@ -102,7 +102,7 @@ describe('a refused completion', () => {
       row: { pk: 'o-1' },
     });
 
-    expect(result).toEqual({ kind: 'user-write-refused', index: 1 });
+    expect(result).toEqual({ kind: 'user-write-refused', index: 1, row: { pk: 'o-1' } });
   });
 });
 

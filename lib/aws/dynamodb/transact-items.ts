@@ -13,7 +13,7 @@ import type { DynamoStore } from './dynamo-store.ts';
  * marshalled already, so the DocumentClient's `TransactWriteCommand` would fail with a `ValidationError`.
  *
  * A submission takes one item, or two if its job has a group or a limit. If the job exists already, DynamoDB refuses
- * your whole transaction.
+ * your whole transaction. It does the same for an `update` that would elsewhere fail with `row-missing`.
  *
  * @throws Failure `backend-not-on-aws` unless the second argument is the result of `onAws()`. A mistake in the writes
  * throws as in `job.commit`

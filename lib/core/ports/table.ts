@@ -107,6 +107,14 @@ export function findKeyMismatch(table: TableDefinition, key: PrimaryKey): string
   return `a key of table "${table.name}" must be { ${expected} }, got ${formatKeyTypes(key)}. Correct the key, or describe the table's keys with defineTable`;
 }
 
+/** Formats a key as in `{ customerId: "ada", number: 7 }`. Bytes are shown in base64. */
+export function formatKey(key: PrimaryKey): string {
+  const format = (value: KeyValue) =>
+    isNumeric(value) ? value : JSON.stringify(formatKeyValue(value));
+  const attributes = Object.entries(key).map(([name, value]) => `${name}: ${format(value)}`);
+  return `{ ${attributes.join(', ')} }`;
+}
+
 /** Formats a key without its values, as in `{ orderId: number }`. */
 export function formatKeyTypes(key: PrimaryKey): string {
   const types = Object.entries(key).map(([name, value]) => `${name}: ${getKeyType(value)}`);

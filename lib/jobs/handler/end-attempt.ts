@@ -1,7 +1,7 @@
 import type { RetryPolicy } from '../../batch/retries/retry-policy.ts';
 import { assertNever } from '../../core/assert-never.ts';
 import { findOwnFailure } from '../../core/failures/classify-own-error.ts';
-import { type Failure, transient } from '../../core/failures/failure.ts';
+import { transient } from '../../core/failures/failure.ts';
 import { commitWithRetry } from '../../core/ports/commit.ts';
 import type { StoreWrite } from '../../core/ports/store.ts';
 import type { AttemptAction, AttemptState } from '../attempt/attempt.ts';
@@ -11,7 +11,7 @@ import { interpretCommit, type Superseded, type WriteResult } from '../fencing.t
 import type { JobRow, RunningJob } from '../row/job-row.ts';
 import { findRecord } from '../row/records.ts';
 import { commitWithSubmissions } from '../submit/commit-submissions.ts';
-import { describeRefusal } from '../submit/prepare-writes.ts';
+import { explainRefusal } from '../submit/prepare-writes.ts';
 import { buildEnding } from './ending-write.ts';
 import { chooseRetryDelay } from './retry-delay.ts';
 
@@ -52,7 +52,8 @@ export async function endAttempt(
     case 'committed':
       return { kind: 'ended', job: result.job, ending: commit.ending };
     case 'user-write-refused': {
-      const failure = userWriteFailure(ending, result.index);
+      const refused = ending.kind === 'succeeded' ? ending.writes[result.index] : undefined;
+      const failure = explainRefusal('job.complete', refused, result.row);
       return endAttempt(attempt, decideAfterFailure(failure, attempt.job, retry), retry);
     }
     case 'superseded':
@@ -97,7 +98,7 @@ async function commitEnding(
       // event would be overdue as soon as it is saved.
       const transition = build();
       job = transition.job;
-      return commitWithSubmissions([...transition.writes, ...userWrites], send);
+      return commitWithSubmissions(backend.store, [...transition.writes, ...userWrites], send);
     });
     // A single write returns the new row, but a transaction doesn't. We then take the row that `buildEnding` has
     // computed.
@@ -139,12 +140,6 @@ const actionNames: Readonly<Record<Ending['kind'], AttemptAction>> = {
   retry: 'retry',
   waiting: 'wait',
 };
-
-function userWriteFailure(ending: Ending, index: number): Failure {
-  const refused = ending.kind === 'succeeded' ? ending.writes[index] : undefined;
-  const { message, facts } = describeRefusal('job.complete', refused);
-  return transient('condition-failed', message, { facts });
-}
 
 /** Returns the first unfinished step, or else the one that has failed, unless its outcome is already saved. */
 function findFailingStep({ job, unfinishedSteps, failedStep }: AttemptState): string | undefined {

@@ -201,6 +201,7 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
     // The row comes first, so that it refuses the slower of two runs before their inputs are compared. Those may
     // differ, for example in a timestamp.
     const { kind } = await commitWithSubmissions(
+      engine.store,
       [move, ...submissions.flatMap(({ writes }) => writes)],
       (writes) => tryCommit(engine, writes, engine.scope),
       () => {

@@ -14,7 +14,7 @@ import { interpretRow, sameOwnerConditions, versionIs } from '../fencing.ts';
 import type { ChangedFields, RunningJob } from '../row/job-row.ts';
 import { findRecord, recordField, type StepRecord } from '../row/records.ts';
 import { commitWithSubmissions } from '../submit/commit-submissions.ts';
-import { describeRefusal, type PreparedWrite } from '../submit/prepare-writes.ts';
+import { explainRefusal, type PreparedWrite } from '../submit/prepare-writes.ts';
 import { describeSave } from './save-write.ts';
 
 /** The step of a `job.commit`, with its writes. */
@@ -28,7 +28,7 @@ export interface Commit {
 const maxTries = 4;
 
 /**
- * Commits the step and its writes, or returns why they can never be committed.
+ * Commits the step and its writes, or returns why the writes were refused.
  *
  * @throws Failure if the attempt is over, or an outage if DynamoDB's answer is unknown. The write that ends the attempt
  * then raises the version, and the next attempt finds the step or doesn't.
@@ -63,8 +63,7 @@ async function sendWrites(
     const writes = prepared.map(({ write }) => write);
     const commit = await raiseVersion(attempt, job, fields, writes);
     if (commit.kind !== 'refused' || commit.index === 0) return undefined;
-    const { message, facts } = describeRefusal('job.commit', prepared[commit.index - 1]);
-    return fatal('condition-failed', message, { facts });
+    return explainRefusal('job.commit', prepared[commit.index - 1], commit.row, fatal);
   } catch (error) {
     if (isFailure(error) && error.action === 'give-up') return error;
     throw error;
@@ -80,9 +79,10 @@ async function raiseVersion(
 ): Promise<CommitResult> {
   const { backend, context } = attempt;
   const writes = [buildCommitWrite(job, fields), ...userWrites];
+  const send = (all: readonly StoreWrite[]) => commitWithRetry(backend, all, attempt);
   const commit = await attempt.saveWork(async () => {
     await attempt.ensureHeld();
-    return commitWithSubmissions(writes, (all) => commitWithRetry(backend, all, attempt));
+    return commitWithSubmissions(backend.store, writes, send);
   }, context.signal);
   if (commit.kind === 'unconfirmed')
     throw outageError(`DynamoDB did not confirm a commit of job ${job.id}`);

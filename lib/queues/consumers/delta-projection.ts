@@ -19,11 +19,12 @@ import type { Instant } from '../../core/time.ts';
 import { findJobRowDefect } from '../../jobs/engine/malformed-rows.ts';
 import { jobRowKey, parseJobRow } from '../../jobs/row/job-row.ts';
 import {
-  describeRefusal,
+  explainRefusal,
   type PreparedWrite,
   prepareWrites,
 } from '../../jobs/submit/prepare-writes.ts';
 import type { KeyOf, Table } from '../../jobs/tables/define-table.ts';
+import { type CheckedWrite, checkUpdate } from '../../jobs/tables/updates.ts';
 import type { Usable } from '../../jobs/tables/uses.ts';
 import type { Write as UserWrite } from '../../jobs/tables/writes.ts';
 import { type EventFrom, type EventSelection, parseEventJobName } from './event-source.ts';
@@ -88,6 +89,9 @@ interface ResyncResult {
  *
  * A cursor row per job, which never expires, stores the last applied `sequence`. It moves in one transaction with the
  * sum. The queue must receive all events of its jobs: an SNS or EventBridge filter by type creates gaps.
+ *
+ * With a table from `defineTable`, a sum is checked like any `update`, and can fail with `row-missing` or
+ * `item-invalid`. So give a default to each attribute that the first event may leave out.
  *
  * Don't rename it, because a replay would then add every event to the old sums again.
  *
@@ -192,10 +196,12 @@ async function commitEvent(
     lastSequence: sequence,
   };
   const writes = [buildCursorWrite(delta, range, backend.clock.now())];
-  if (change !== undefined) writes.push(buildSumWrite(delta, change));
+  const sum = change && (await prepareSum(delta, change));
+  if (sum !== undefined) writes.push(sum.write);
 
   const commit = await tryCommit(backend, writes, scope);
   if (commit.kind === 'refused') {
+    if (sum && commit.index > 0) throw refusalFailure(delta, { ...sum, index: 0 });
     const isOwnWrite = commit.wasResent && parseCursorSequence(commit.row) === sequence;
     if (!isOwnWrite) return explainCursorConflict(commit.row, range);
   }
@@ -228,12 +234,15 @@ export function cursorKey(delta: CursorOwner, job: JobId, incarnation: string): 
   return buildCursorKey(delta.cursorTable, `${delta.name}#${job}#${incarnation}`);
 }
 
-function buildSumWrite(delta: DeltaDefinition, { key, add }: DeltaChange<PrimaryKey>): StoreWrite {
-  const { name, table } = delta;
+async function prepareSum(
+  { name, table, definedTable }: DeltaDefinition,
+  { key, add }: DeltaChange<PrimaryKey>,
+): Promise<CheckedWrite> {
   const amounts = Object.values(add ?? {});
   if (amounts.length === 0 || !amounts.every(Number.isFinite))
     throw invalidChangeFailure(name, 'add must have at least one field, and only finite numbers');
-  return { table: table.name, key, when: [], kind: 'update', add };
+  const write = { table: table.name, key, when: [], kind: 'update', add } as const;
+  return definedTable ? checkUpdate(definedTable, `projection "${name}"`, write) : { write };
 }
 
 type CursorConflict = { readonly kind: 'duplicate' } | { readonly kind: 'gap'; readonly gap: Gap };
@@ -317,7 +326,7 @@ async function commitResync(
     scope,
   );
   if (commit.kind === 'committed') emitGap(context, 'gap-resynced', delta, gap);
-  else if (commit.index > 0) throw refusedResyncFailure(delta, prepared[commit.index - 1]);
+  else if (commit.index > 0) throw refusalFailure(delta, prepared[commit.index - 1], commit.row);
   // If the cursor's write was refused, the cursor has moved meanwhile. The second try shows whether a gap is left.
   return undefined;
 }
@@ -348,10 +357,8 @@ const unfillableGapFailure = ({ name }: DeltaDefinition, gap: Gap, reason: strin
 const formatGap = ({ firstSequence, lastSequence, job }: Gap): string =>
   `the missing events ${firstSequence} to ${lastSequence} of job ${job}`;
 
-function refusedResyncFailure(
-  { name }: DeltaDefinition,
-  refused: PreparedWrite | undefined,
-): Failure {
-  const { message, facts } = describeRefusal('onGap', refused);
-  return transient('condition-failed', message, { facts: { projection: name, ...facts } });
+/** Of a sum, only the condition that its row exists can fail. So any other refusal is that of a write of `onGap`. */
+function refusalFailure({ name }: DeltaDefinition, refused?: PreparedWrite, row?: Row): Failure {
+  const { code, message, facts } = explainRefusal('onGap', refused, row);
+  return transient(code, message, { facts: { projection: name, ...facts } });
 }

@@ -15,6 +15,7 @@ import {
 } from '../../core/ports/table.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import type { JobEvent } from '../../jobs/definition/job-event.ts';
+import { isTable, type Table } from '../../jobs/tables/define-table.ts';
 import { checkConsumerName, requireTable } from '../options.ts';
 import type { DeltaDefinition } from './delta-projection.ts';
 import {
@@ -36,13 +37,13 @@ export interface Projection<in Event> {
 }
 
 /** Options that `snapshotProjection` and `deltaProjection` share. */
-export interface ProjectionSettings<S, Change, Table extends TableReference = TableReference> {
+export interface ProjectionSettings<S, Change, Target extends TableReference = TableReference> {
   /** The events that `change` receives: a job, a list of jobs, or a schema for each event type. */
   readonly events: S;
   /** 1 to 128 letters, digits, dots, dashes or underscores. */
   readonly name: string;
   /** One of your tables, for the projection's rows. Its definition gives the keys of `change` their type. */
-  readonly table: Table;
+  readonly table: Target;
   /** Returns what an event changes. It must be a pure function, because it may be called again for the same event. */
   change(event: EventFrom<S>): Change | Skip;
 }
@@ -59,6 +60,8 @@ export type ProjectionDefinition = SnapshotDefinition | DeltaDefinition;
 export interface BaseDefinition<Change> {
   readonly name: string;
   readonly table: ResolvedTable;
+  /** A table that is given only by its name has no schema. */
+  readonly definedTable: Table | undefined;
   readonly source: EventSource;
   readonly change: (event: JobEvent) => Change | Skip;
 }
@@ -95,7 +98,8 @@ export function resolveProjectionSettings<S extends EventSelection, Change>(
   if (typeof settings.change !== 'function')
     throw settingFailure(`change of projection "${name}" must be a function`);
   const change = settings.change.bind(settings) as BaseDefinition<Change>['change'];
-  return { name, table, source: createEventSource(events), change };
+  const definedTable = isTable(settings.table) ? settings.table : undefined;
+  return { name, table, definedTable, source: createEventSource(events), change };
 }
 
 /** @throws Failure `projection-not-defined` for an object that only looks like a projection */

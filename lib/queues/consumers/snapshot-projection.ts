@@ -14,7 +14,7 @@ import { checkSettingNames } from '../../core/setting-names.ts';
 import { type Instant, timeToLive } from '../../core/time.ts';
 import { rowFormat } from '../../core/values/dynamodb-json.ts';
 import { checkValue } from '../../core/values/values.ts';
-import { isTable, type KeyOf, type Table } from '../../jobs/tables/define-table.ts';
+import type { KeyOf } from '../../jobs/tables/define-table.ts';
 import { parseItem } from '../../jobs/tables/items.ts';
 import type { EventFrom, EventSelection } from './event-source.ts';
 import {
@@ -69,14 +69,11 @@ export function snapshotProjection<
   return Object.freeze<SnapshotDefinition>({
     ...resolveProjectionSettings<S, SnapshotChange<PrimaryKey>>(settings),
     kind: 'snapshot',
-    definedTable: isTable(settings.table) ? settings.table : undefined,
   });
 }
 
 export interface SnapshotDefinition extends BaseDefinition<SnapshotChange<PrimaryKey>> {
   readonly kind: 'snapshot';
-  /** A table that is given only by its name has no schema. */
-  readonly definedTable: Table | undefined;
 }
 
 /** Writes the event's change to the row for its job, unless that row already has this version or a newer one. */

@@ -57,9 +57,11 @@ describe('a sum with more digits than a number holds', () => {
   });
 
   it('is not blamed if another attribute is wrong', async () => {
-    await using local = await startWithSum(Total.extend({ name: z.string() }));
+    await using local = await startWithSum(Total);
+    const item = Total.extend({ name: z.string() });
+    const stricter = defineTable({ name: 'totals', item, partitionKey: 'id' });
 
-    await expect(local.tables.get(local.totals, key)).rejects.toThrow(/"totals": name: [^;]*$/);
+    await expect(local.tables.get(stricter, key)).rejects.toThrow(/"totals": name: [^;]*$/);
   });
 
   it('does not let a put erase an attribute that the schema has hidden', async () => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { defineJob, defineTable, minutes } from '../../../lib/index.ts';
 import { createTableReader } from '../../../lib/jobs/tables/reader.ts';
@@ -94,7 +94,44 @@ describe('a read', () => {
     expect(error.message).not.toContain('hunter2');
   });
 
+  it('names the key of a row that the schema refuses', async () => {
+    const key = { id: 'cy', n: 7 };
+    await store.commit([{ kind: 'put', table: 'entries', key, when: [], fields: {} }]);
+    const other = createMemoryStore(createTestBackend().stream, [entries]);
+    await other.commit([{ kind: 'put', table: 'entries', key, when: [], fields: {} }]);
+
+    for (const read of [
+      () => tables.get(entries, key),
+      () => tables.query(entries, { id: 'cy' }).toArray(),
+      () => createTableReader({ store: other }).scan(entries).toArray(),
+    ])
+      await expect(read()).rejects.toThrow('the stored row { id: "cy", n: 7 }');
+  });
+
+  it('fills its limit past the tombstones of a projection, in pages of that size', async () => {
+    const put = { kind: 'put', table: 'entries', when: [] } as const;
+    const tombstone = { _removed: true, _job: 'job' };
+    await store.commit(
+      [{}, { secret: 'a' }, tombstone, { secret: 'a' }].map((fields, n) => ({
+        ...put,
+        key: { id: 'di', n },
+        fields,
+      })),
+    );
+    const query = vi.spyOn(store, 'query');
+
+    const newest = tables.query(entries, { id: 'di' }, { descending: true, limit: 2 });
+
+    expect(await newest.toArray()).toMatchObject([{ n: 3 }, { n: 1 }]);
+    expect(await newest.toArray()).toHaveLength(2);
+    expect(query).toHaveBeenCalledWith('entries', expect.objectContaining({ pageSize: 2 }));
+  });
+
   it.each<[string, () => unknown]>([
+    ['above 0 as limit, got {"limit":0}', () => tables.query(entries, ada, { limit: 0 })],
+    ['got {"limit":"20"}', () => tables.query(entries, ada, { limit: '20' as never })],
+    ['got {"descending":"no"}', () => tables.query(entries, ada, { descending: 'no' as never })],
+    ['unknown setting "reverse"', () => tables.query(entries, ada, { reverse: true } as never)],
     [
       'must be { id: string, n: number }, got { id: string }',
       () => tables.get(entries, ada as never),

@@ -80,6 +80,23 @@ describe('the order of a group', () => {
   );
 
   it(
+    'holds if a list is submitted again before the entry of its last job is visible',
+    race(grouped, async ({ stage, store, submit, submitTogether }) => {
+      const submitInOrder = () => submitTogether('a', 'b').then(() => submit('c'));
+      store.hide((write) => entry(write) && creating('b')(write));
+      await submitTogether('a', 'b');
+      await submitInOrder().catch(() => undefined);
+      await stage.settle();
+
+      store.reveal();
+      await submitInOrder();
+      await stage.recover();
+
+      expect(stage.started).toEqual(['a', 'b', 'c']);
+    }),
+  );
+
+  it(
     'holds if a new job finds the turn free while others wait',
     race(grouped, async ({ stage, submit, submitTogether }) => {
       await submitTogether('a', 'b');

@@ -48,9 +48,9 @@ export const mutants: Mutants = {
   'event-in-second-write': [
     {
       file: 'lib/jobs/handler/end-attempt.ts',
-      find: 'commitWithSubmissions([...transition.writes, ...userWrites], send);',
+      find: 'commitWithSubmissions(backend.store, [...transition.writes, ...userWrites], send);',
       replace: `
-        commitWithSubmissions([{ ...transition.writes[0], append: undefined }, ...userWrites], send).then(async (commit) => {
+        commitWithSubmissions(backend.store, [{ ...transition.writes[0], append: undefined }, ...userWrites], send).then(async (commit) => {
           const { table, key, append } = transition.writes[0];
           if (commit.kind === 'committed' && append) await send([{ table, key, when: [], kind: 'update', append }]);
           return commit;
@@ -163,12 +163,12 @@ export const mutants: Mutants = {
   'inbox-outside-transaction': [
     {
       file: 'lib/queues/inbox.ts',
-      find: 'const commit = await commitWithSubmissions(writes, send);',
+      find: 'const commit = await commitWithSubmissions(backend.store, writes, send);',
       replace: `
         if (writes.length > 1) {
           const first = await tryCommit(backend, writes.slice(1), context.invocationScope);
           if (first.kind === 'refused')
-            return { kind: 'failed', failure: transient('condition-failed', 'a write was refused') };
+            return { kind: 'failed', failure: explainRefusal('done', prepared[first.index], first.row) };
           const second = await tryCommit(backend, [inboxWrite], context.invocationScope);
           return second.kind === 'refused' ? { kind: 'duplicate' } : second;
         }

@@ -124,6 +124,17 @@ export function tablesContract(
       expect(rows.map(({ name }) => name)).toEqual(names);
     });
 
+    it.each([
+      [{ descending: true }, ['b', 'ab', 'aa', 'a']],
+      [{ limit: 2 }, ['a', 'aa']],
+      [{ descending: true, limit: 2 }, ['b', 'ab']],
+      [{ limit: 9 }, ['a', 'aa', 'ab', 'b']],
+    ])('queries with %j', async (settings, names) => {
+      const rows = await tables.query(texts, { id: 'x', name: { gte: 'a' } }, settings).toArray();
+
+      expect(rows.map(({ name }) => name)).toEqual(names);
+    });
+
     it('queries a binary partition in the order of its numbers', async () => {
       const rows = await tables
         .query(numbers, { hash: Uint8Array.of(1), count: { gte: 0 } })

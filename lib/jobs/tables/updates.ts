@@ -1,0 +1,103 @@
+/*
+ * Keeps an `update` from leaving a row that the schema of its table refuses. We don't read the row for that. Instead we
+ * check the *new row*, which is what DynamoDB would create if none had this key. Otherwise:
+ * 1. "Paid" arrives before its order is saved, and its update creates an order that has only a status.
+ * 2. The real order is refused, because its row exists.
+ * 3. Every read of that row fails.
+ */
+
+import { fatal } from '../../core/failures/failure.ts';
+import { describeError } from '../../core/failures/failure-text.ts';
+import { evaluateCondition } from '../../core/ports/evaluate-condition.ts';
+import type { Row, StoreWrite } from '../../core/ports/store.ts';
+import { type Fields, toFields } from '../../core/values/fields.ts';
+import { mapValues } from '../../core/values/json.ts';
+import { formatIssues, type Issue } from '../../core/values/schema.ts';
+import type { Table } from './define-table.ts';
+import { invalidItem } from './items.ts';
+
+type Update = StoreWrite & { readonly kind: 'update' };
+
+export interface CheckedWrite {
+  readonly write: StoreWrite;
+  /** The message of the failure `row-missing`. It is set if we have made the write require its row. */
+  readonly ifMissing?: string;
+}
+
+/** The name of the condition that we add. */
+const guard = 'row-exists';
+
+/** Returns the update, which requires its row if the schema refuses the new one. @throws Failure `item-invalid` */
+export async function checkUpdate(
+  table: Table,
+  subject: string,
+  write: Update,
+): Promise<CheckedWrite> {
+  const { key, set, add, append, when } = write;
+  const newRow = mapValues(toFields({ ...set, ...add, ...append, ...key }), (value) => value);
+  if (set !== undefined) await checkNewValues(table, subject, write);
+  await refuseFractions(table, subject, newRow, toFields(add));
+
+  const mayCreateRow = when.every((condition) => evaluateCondition(condition, undefined));
+  const issues = mayCreateRow ? await listIssues(table, newRow) : [];
+  if (issues.length === 0) return { write };
+  return {
+    write: { ...write, when: [...when, { kind: 'present', guard }] },
+    ifMissing: `${subject} updates a row that table "${table.name}" doesn't have, and the schema refuses a new row with only ${Object.keys(newRow).join(', ')} (${formatIssues(issues)}). Save the row first, or make the attributes that it lacks optional`,
+  };
+}
+
+/**
+ * Whether a write was refused for nothing but its missing row. A store may read `row` only after the refusal, so it can
+ * exist by now. That is why we test the user's own conditions, and not whether `row` is missing.
+ */
+export function lacksOnlyRow({ write, ifMissing }: CheckedWrite, row: Row | undefined): boolean {
+  const ownConditions = write.when.filter((condition) => condition.guard !== guard);
+  return ifMissing !== undefined && ownConditions.every((own) => evaluateCondition(own, row));
+}
+
+/** Checks the attributes that an `update` sets. Of the others we know nothing. */
+async function checkNewValues(table: Table, subject: string, { key, set }: Update): Promise<void> {
+  const isSet = ({ path: [step] = [] }: Issue) =>
+    toFields(set)[typeof step === 'object' ? step.key : (step ?? '')] !== undefined;
+  const issues = await validate(table, { ...key, ...set }).catch((error) =>
+    // A schema that throws for the key alone needs the other attributes. Otherwise a value of `set` is to blame.
+    validate(table, key).then(
+      () => Promise.reject(error),
+      () => [],
+    ),
+  );
+  if (issues.some(isSet)) throw invalidItem(table, `set of ${subject}`, issues.filter(isSet));
+}
+
+/**
+ * Refuses to add a fraction to an integer: an attribute for which the schema has fewer issues with the whole numbers on
+ * both sides of the fraction. We try both signs, because the amount may be negative while the attribute must not be.
+ */
+async function refuseFractions(table: Table, subject: string, newRow: Fields, add: Fields) {
+  const fractions = Object.entries(add).filter(
+    (entry): entry is [string, number] => typeof entry[1] === 'number' && entry[1] % 1 !== 0,
+  );
+  // A union has one issue however many attributes are wrong, so the other fractions are rounded.
+  const rounded = Object.fromEntries(fractions.map(([name, amount]) => [name, Math.ceil(amount)]));
+  for (const [name, amount] of fractions) {
+    const countIssues = async (value: number) =>
+      (await listIssues(table, { ...newRow, ...rounded, [name]: value })).length;
+    for (const value of [amount, -amount]) {
+      const sides = await Promise.all([Math.floor(value), Math.ceil(value)].map(countIssues));
+      if ((await countIssues(value)) > Math.max(...sides))
+        throw fatal(
+          'item-invalid',
+          `${subject} adds ${amount} to "${name}", but the schema of table "${table.name}" refuses that fraction. Round it, as with Math.round`,
+          { facts: { table: table.name } },
+        );
+    }
+  }
+}
+
+/** A schema may throw if an attribute is missing, as one with a preprocessor does. That counts as an issue. */
+const listIssues = (table: Table, row: Fields): Promise<readonly Issue[]> =>
+  validate(table, row).catch((error) => [{ message: describeError(error) }]);
+
+const validate = async (table: Table, row: Fields): Promise<readonly Issue[]> =>
+  (await table.item['~standard'].validate(row)).issues ?? [];
