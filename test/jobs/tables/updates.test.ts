@@ -68,7 +68,7 @@ describe('an update of a missing row', () => {
 });
 
 describe('an update of an existing row', () => {
-  const tagged = zodRow({ tags: z.array(z.string()), n: z.int() });
+  const tagged = z.object({ id: z.string(), tags: z.array(z.string()), n: z.int() });
   const trimmed = z.preprocess(
     (row: { name: string }) => ({ ...row, name: row.name.trim() }),
     zodRow({ name: z.string(), n: z.int() }),
@@ -101,7 +101,7 @@ describe('an update of an existing row', () => {
     ],
     [
       'a refinement that reads another attribute',
-      tagged.refine(({ tags }) => (tags as string[]).length > 0),
+      tagged.refine(({ tags }) => tags.length > 0),
       { set: { n: 2 } },
       { tags: ['x'], n: 1 },
     ],
