@@ -23,7 +23,7 @@ import {
 
 const orders = defineTable({
   name: 'orders',
-  item: z.looseObject({ orderId: z.number() }),
+  item: z.looseObject({ orderId: z.number().or(z.bigint()) }),
   partitionKey: { name: 'orderId', type: 'number' },
 });
 const shop = defineTable({
@@ -52,7 +52,7 @@ describe('a table with its own keys', () => {
           writes: [
             {
               update: orders,
-              key: { orderId: 7n as never },
+              key: { orderId: 7n },
               add: { parcels: 1 },
             },
           ],

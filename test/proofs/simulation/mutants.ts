@@ -225,11 +225,11 @@ export const mutants: Mutants = {
   'projection-accepts-duplicates': [
     {
       file: 'lib/queues/consumers/delta-projection.ts',
-      find: 'if (change !== undefined) writes.push(',
+      find: 'if (sum !== undefined) writes.push(',
       replace: `
         const isLatest = [{ kind: 'equals', field: '_sequence', value: sequence, guard: 'next' }];
         writes[0].when = [{ kind: 'any', alternatives: [isLatest, writes[0].when], guard: 'next' }];
-        if (change !== undefined) writes.push(`,
+        if (sum !== undefined) writes.push(`,
     },
     {
       file: 'lib/queues/consumers/snapshot-projection.ts',
