@@ -173,7 +173,7 @@ function requireVariable(variable: string, env: EnvironmentVariables): string {
   if (value !== undefined && value !== '') return value;
   throw unavailable(
     'setting-missing',
-    `the environment variable ${variable} is not set. In your stack, pass this function to grantSubmit for jobs or to grantReadTables for tables, or give a container submitEnvironment(). Without CDK, set the variable or pass the names to onAws. To use "lanekeeper dev", load .lanekeeper/dev.env`,
+    `the environment variable ${variable} is not set. In your stack, pass this function to grantSubmit for jobs, grantReadFiles for files or grantReadTables for tables, or give a container submitEnvironment(). Without CDK, set the variable or pass the names to onAws. To use "lanekeeper dev", load .lanekeeper/dev.env`,
     { facts: { variable } },
   );
 }

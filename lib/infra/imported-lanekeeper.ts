@@ -19,9 +19,11 @@ import { resolveAlias } from './access/keys.ts';
 import {
   type CallerResources,
   checkNames,
+  grantReadFiles,
   grantSubmit,
   type ILanekeeper,
   listEarlyTargets,
+  type NamingGrant,
 } from './callers/callers.ts';
 import { GrantedTables } from './callers/granted-tables.ts';
 import { checkLanekeeperAttributes } from './checks/check-props.ts';
@@ -52,7 +54,7 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
   }
 
   grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant {
-    if (jobs !== undefined) this.#checkJobs(jobs);
+    if (jobs !== undefined) this.#checkJobs('grantSubmit', jobs);
     for (const key of this.#keys) grantEncryption(grantee, key);
     // Another app's groups and limits are not known here, so these patterns match the lines of all.
     const lines = { group: '*', limit: '*', hasSchedules: false };
@@ -63,20 +65,26 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     );
   }
 
+  grantReadFiles(grantee: iam.IGrantable, jobs: readonly string[]): iam.Grant {
+    this.#checkJobs('grantReadFiles', jobs);
+    for (const key of this.#keys) key.grantDecrypt(grantee);
+    return grantReadFiles(this.#attributes, grantee, jobs);
+  }
+
   /** Until CDK has read the parameter of `fromLookup`, no queue is known, so no name can be refused. */
-  #checkJobs(jobs: readonly string[]): void {
-    checkNames('jobs', jobs);
+  #checkJobs(grant: NamingGrant, jobs: readonly string[]): void {
+    checkNames(grant, jobs);
     const known = Object.keys(this.#attributes.queues);
     const unknown = jobs.find((name) => !known.includes(name));
     if (unknown === undefined || known.length === 0) return;
     throw fatal(
       'setting-unknown',
-      `grantSubmit has "${unknown}", but ${this.node.path} knows only ${known.join(', ')}. Correct the name, add its queue to the attributes, or reset the lookup in cdk.context.json`,
+      `${grant} has "${unknown}", but ${this.node.path} knows only ${known.join(', ')}. Correct the name, add its queue to the attributes, or reset the lookup in cdk.context.json`,
     );
   }
 
   grantReadTables(grantee: iam.IGrantable, tables: readonly string[]): iam.Grant {
-    checkNames('tables', tables);
+    checkNames('grantReadTables', tables);
     if (this.#isPlaceholder) return iam.Grant.drop(grantee, 'read tables');
     const known = this.#attributes.tables ?? {};
     const unknown = tables.find((name) => !Object.hasOwn(known, name));

@@ -109,7 +109,7 @@ export interface SharedProps {
   readonly encryptionKey?: kms.IKey;
   /**
    * Keys that were the `encryptionKey` before. Objects and messages keep the key with which they were written, so the
-   * functions, and the roles of `grantWork`, `grantSubmit` and `grantReadTables`, may decrypt with these too.
+   * functions, and the roles of `grantWork`, `grantSubmit` and the grants to read, may decrypt with these too.
    * @default none
    */
   readonly formerEncryptionKeys?: readonly kms.IKey[];

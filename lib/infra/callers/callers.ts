@@ -6,7 +6,7 @@ import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { isName } from '../../core/ids.ts';
 import { environmentVariables, tables, targets } from '../../core/resources/resources.ts';
 import { mapValues } from '../../core/values/json.ts';
-import { allowAllCalls, allowCalls } from '../../plan/access/job-access.ts';
+import { allowAllCalls, allowCalls, allowFileReads } from '../../plan/access/job-access.ts';
 import { allowNamed, allowSends, type Statement } from '../../plan/access/statements.ts';
 import type { JobDescription } from '../../plan/config/project.ts';
 import { wakeUpTargets } from '../../plan/postgres.ts';
@@ -44,8 +44,13 @@ export interface ILanekeeper {
    */
   grantReadTables(grantee: iam.IGrantable, tables: readonly string[]): iam.Grant;
   /**
+   * Lets a function or a role use `jobs.getFile`: it may read all that these jobs upload, and list the bucket's keys. A
+   * function of this app also gets `LANEKEEPER_BUCKET`. It throws as {@link grantSubmit} does, which includes this grant.
+   */
+  grantReadFiles(grantee: iam.IGrantable, jobs: readonly string[]): iam.Grant;
+  /**
    * Returns the variables that `createJobs`, `createTables` and `postgres.wake()` need, for a container or an imported
-   * function. Give its role `grantSubmit`, `grantReadTables` or `grantWake` too, before or afterwards.
+   * function. Give its role the grants that it needs too, such as `grantSubmit`, before or afterwards.
    */
   submitEnvironment(): Record<string, string>;
 }
@@ -58,15 +63,21 @@ export interface CallerResources extends LanekeeperAttributes, FormerKeys {
   readonly stored?: { readonly settings: Settings; readonly commandTargets: NameMap };
 }
 
+export type NamingGrant = 'grantSubmit' | 'grantReadFiles' | 'grantReadTables';
+
 /** @throws Failure `setting-invalid` unless the argument of a grant is a list of names */
-export function checkNames(kind: 'jobs' | 'tables', names: readonly string[]): void {
-  const isValid = kind === 'jobs' ? isName : (name: unknown) => typeof name === 'string';
+export function checkNames(grant: NamingGrant, names: readonly string[]): void {
+  const isValid =
+    grant === 'grantReadTables' ? (name: unknown) => typeof name === 'string' : isName;
   if (Array.isArray(names) && names.length > 0 && names.every(isValid)) return;
   const usage = {
-    jobs: "grantSubmit takes the names of jobs, as in ['export'], or none for all jobs",
-    tables: "grantReadTables takes the names of tables, as in ['wallets']",
+    grantSubmit: "jobs, as in ['export'], or none for all jobs",
+    grantReadFiles: "jobs, as in ['export']",
+    grantReadTables: "tables, as in ['wallets']",
   };
-  throw settingFailure(`${usage[kind]}, got ${JSON.stringify(names, ['name'])}`);
+  throw settingFailure(
+    `${grant} takes the names of ${usage[grant]}, got ${JSON.stringify(names, ['name'])}`,
+  );
 }
 
 export function grantSubmit(
@@ -90,6 +101,18 @@ export function grantSubmit(
     bucket,
     queues: mapValues(queues, (queue) => ({ queue })),
   });
+}
+
+export function grantReadFiles(
+  resources: CallerResources,
+  grantee: iam.IGrantable,
+  jobs: readonly string[],
+): iam.Grant {
+  const { bucket } = resources;
+  const handler = findFunction(grantee);
+  if (handler) addBucket(handler, bucket.bucketName);
+  grantFormerKeys(grantee, resources);
+  return grantCaller(grantee, allowFileReads(jobs), { bucket });
 }
 
 export function grantCaller(
@@ -151,10 +174,14 @@ export function listEarlyTargets(queues: JobQueues): NameMap | undefined {
 
 function addSubmitEnvironment(resources: CallerResources, handler: lambda.Function): void {
   const { jobsTable, bucket } = resources;
-  checkVariable(handler, environmentVariables.bucket, bucket.bucketName);
-  handler.addEnvironment(environmentVariables.bucket, bucket.bucketName);
+  addBucket(handler, bucket.bucketName);
   addTables(handler, { [tables.jobs]: jobsTable.tableName });
   addEarlyTargets(resources, handler);
+}
+
+function addBucket(handler: lambda.Function, bucketName: string): void {
+  checkVariable(handler, environmentVariables.bucket, bucketName);
+  handler.addEnvironment(environmentVariables.bucket, bucketName);
 }
 
 /** Adds to a function's `LANEKEEPER_TABLES`, which keeps the tables of its `uses` and of earlier grants. */

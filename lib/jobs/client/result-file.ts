@@ -1,7 +1,9 @@
+import { fatal } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { checkExpiresIn, type ObjectInfo, openExisting } from '../../core/ports/bucket.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { type Duration, minutes } from '../../core/time.ts';
+import { isFileOf } from '../candidates.ts';
 import type { ResultFile } from '../definition/job-view.ts';
 
 /**
@@ -22,14 +24,32 @@ export class StoredFile implements ResultFile {
     this.#backend = backend;
   }
 
-  async url(settings: { readonly expiresIn?: Duration } = {}): Promise<string> {
-    checkRequestFields('file.url', settings, { expiresIn: true });
-    const { expiresIn = minutes(15) } = settings;
-    checkExpiresIn(expiresIn);
-    return this.#backend.bucket.url(this.key, expiresIn);
+  url(settings?: { readonly expiresIn?: Duration }): Promise<string> {
+    return signUrl(this.#backend, this.key, settings);
   }
 
   open(): AsyncIterable<Uint8Array> {
     return openExisting(this.#backend.bucket, this.key);
   }
+}
+
+/** `jobs.getFile`. No row says that the file still exists, so `open` doesn't wait for one that is missing. */
+export function getFile(backend: Backend, jobName: string, key: unknown) {
+  if (typeof key !== 'string' || !isFileOf(jobName, key))
+    throw fatal(
+      'file-key-invalid',
+      `jobs.getFile needs the key of a file of job "${jobName}", got ${typeof key === 'string' ? JSON.stringify(key.slice(0, 300)) : typeof key}. Pass a key from job.promote, or the key of a file in the job's event`,
+    );
+  return { url: signUrl.bind(undefined, backend, key), open: () => backend.bucket.open(key) };
+}
+
+async function signUrl(
+  backend: Pick<Backend, 'bucket'>,
+  key: string,
+  settings: { readonly expiresIn?: Duration } = {},
+): Promise<string> {
+  checkRequestFields('file.url', settings, { expiresIn: true });
+  const { expiresIn = minutes(15) } = settings;
+  checkExpiresIn(expiresIn);
+  return backend.bucket.url(key, expiresIn);
 }

@@ -35,6 +35,7 @@ export function createAttemptClient(
     get: whileHeld(client.get),
     list: (...args: Parameters<JobClient['list']>) =>
       steps.requests.readBeforeWaiting(client.list(...args)),
+    getFile: client.getFile,
     readInput: whileHeld(client.readInput),
     readStep: whileHeld(client.readStep),
     notify: whileHeld(client.notify),

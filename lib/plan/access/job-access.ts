@@ -83,6 +83,12 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
   ];
 }
 
+/** Allows `jobs.getFile` for the jobs with these names. */
+export function allowFileReads(jobNames: readonly string[]): Statement[] {
+  const patterns = jobNames.map((name) => `results/${getJobIdPattern(name)}/*`);
+  return allowObjects(patterns, ['read']);
+}
+
 /**
  * Allows `jobs.list`. It also reads the partitions `check` of the index `due`, which all jobs share. That
  * reveals little, because a row there has hardly more than a job's id.
