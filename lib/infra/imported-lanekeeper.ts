@@ -23,7 +23,6 @@ import {
   grantSubmit,
   type ILanekeeper,
   listEarlyTargets,
-  type NamingGrant,
 } from './callers/callers.ts';
 import { GrantedTables } from './callers/granted-tables.ts';
 import { checkLanekeeperAttributes } from './checks/check-props.ts';
@@ -72,7 +71,7 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
   }
 
   /** Until CDK has read the parameter of `fromLookup`, no queue is known, so no name can be refused. */
-  #checkJobs(grant: NamingGrant, jobs: readonly string[]): void {
+  #checkJobs(grant: string, jobs: readonly string[]): void {
     checkNames(grant, jobs);
     const known = Object.keys(this.#attributes.queues);
     const unknown = jobs.find((name) => !known.includes(name));

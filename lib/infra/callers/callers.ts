@@ -63,21 +63,15 @@ export interface CallerResources extends LanekeeperAttributes, FormerKeys {
   readonly stored?: { readonly settings: Settings; readonly commandTargets: NameMap };
 }
 
-export type NamingGrant = 'grantSubmit' | 'grantReadFiles' | 'grantReadTables';
-
-/** @throws Failure `setting-invalid` unless the argument of a grant is a list of names */
-export function checkNames(grant: NamingGrant, names: readonly string[]): void {
-  const isValid =
-    grant === 'grantReadTables' ? (name: unknown) => typeof name === 'string' : isName;
+/** @throws Failure `setting-invalid` unless the argument of a grant, such as `grantSubmit`, is a list of names */
+export function checkNames(grant: string, names: readonly string[]): void {
+  const ofTables = grant === 'grantReadTables';
+  const isValid = ofTables ? (name: unknown) => typeof name === 'string' : isName;
   if (Array.isArray(names) && names.length > 0 && names.every(isValid)) return;
-  const usage = {
-    grantSubmit: "jobs, as in ['export'], or none for all jobs",
-    grantReadFiles: "jobs, as in ['export']",
-    grantReadTables: "tables, as in ['wallets']",
-  };
-  throw settingFailure(
-    `${grant} takes the names of ${usage[grant]}, got ${JSON.stringify(names, ['name'])}`,
-  );
+  const usage = ofTables ? "tables, as in ['wallets']" : "jobs, as in ['export']";
+  const orAll = grant === 'grantSubmit' ? ', or none for all jobs' : '';
+  const got = JSON.stringify(names, ['name']);
+  throw settingFailure(`${grant} takes the names of ${usage}${orAll}, got ${got}`);
 }
 
 export function grantSubmit(

@@ -45,5 +45,7 @@ defineConsumer({
     await jobs.readInput(render, 'a');
     // @ts-expect-error: the job is not in uses
     await jobs.erase(render, 'a');
+    // @ts-expect-error: the job is not in uses
+    jobs.getFile(render, 'a');
   },
 });

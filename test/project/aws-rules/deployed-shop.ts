@@ -65,7 +65,9 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
   lanekeeper.grantSubmit(api, ['label', 'chore']);
   lanekeeper.grantSubmit(caller);
   lanekeeper.grantWake(api);
-  lanekeeper.grantReadTables(createCaller('Reader', 'reader'), ['prices']);
+  const reader = createCaller('Reader', 'reader');
+  lanekeeper.grantReadTables(reader, ['prices']);
+  lanekeeper.grantReadFiles(reader, ['label']);
   return stack;
 }
 
@@ -89,7 +91,6 @@ export async function runShop(account: Account): Promise<void> {
   await Promise.all([
     account.invoke('Api', '"of-api"'),
     account.invoke('Caller', '"of-caller"'),
-    account.invoke('Reader', '"a"'),
     // These become dead letters.
     backend.sender.send('queue-returns', [
       { id: '1', groupId: parseGroupId('a'), body: '"large"' },
@@ -98,6 +99,12 @@ export async function runShop(account: Account): Promise<void> {
     // The function for schedules waits for the next full minute, and submits its tick.
     account.runSchedules(),
   ]);
+
+  const fileKey = await vi.waitUntil(async () => {
+    const printed = await jobs.get(label, 'of-api');
+    return printed?.status === 'succeeded' && printed.file?.key;
+  }, patiently);
+  await account.invoke('Reader', JSON.stringify(fileKey));
 
   const listSucceeded = (job: Job) => jobs.list(job, { status: 'succeeded' }).toArray();
   await vi.waitFor(async () => {

@@ -140,6 +140,27 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     expect(allowed.map((ids) => ids.toSorted().join(' '))).toEqual(rules.map(([, ids]) => ids));
   });
 
+  it("allows a reader of files only to get the current objects of its job's results", async () => {
+    const bucket = account.functions.get('Reader')?.variables['LANEKEEPER_BUCKET'];
+    const on = (action: string, folder: string, job: string) => ({
+      action: `s3:${action}`,
+      resource: `arn:aws:s3:::${bucket}/${folder}/${createJobId(job, 'a')}/a`,
+    });
+    const requests = [
+      on('GetObject', 'results', 'label'),
+      on('GetObject', 'results', 'label-all'),
+      on('GetObject', 'inputs', 'label'),
+      on('GetObjectVersion', 'results', 'label'),
+      on('PutObject', 'results', 'label'),
+      on('PutObject', 'inputs', 'label'),
+      on('DeleteObject', 'results', 'label'),
+    ];
+
+    const allowed = await account.listAllowed(requests);
+
+    expect(requests.filter((_, i) => allowed[i]?.includes('Reader'))).toEqual([requests[0]]);
+  });
+
   it("allows the command line what the operator's policies promise", async () => {
     const calls = recordCalls('Shop');
     async function record(...commands: readonly string[]): Promise<AccessRequest[]> {

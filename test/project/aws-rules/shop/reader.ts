@@ -1,11 +1,17 @@
+import { text } from 'node:stream/consumers';
 import { onAws } from '../../../../lib/aws/index.ts';
-import { createTables } from '../../../../lib/index.ts';
-import { prices } from './definitions.ts';
+import { createJobs, createTables, isFailure } from '../../../../lib/index.ts';
+import { label, prices } from './definitions.ts';
 
+const jobs = createJobs(onAws());
 const tables = createTables(onAws());
 
-export async function handler(id: string): Promise<void> {
-  await tables.get(prices, { id });
-  await tables.query(prices, { id }).toArray();
+export async function handler(fileKey: string): Promise<void> {
+  await tables.get(prices, { id: 'a' });
+  await tables.query(prices, { id: 'a' }).toArray();
   await tables.scan(prices).toArray();
+  await text(jobs.getFile(label, fileKey).open());
+  await text(jobs.getFile(label, `${fileKey}.deleted`).open()).catch((error: unknown) => {
+    if (!isFailure(error) || error.code !== 'object-missing') throw error;
+  });
 }

@@ -194,3 +194,51 @@ describe('a reader of tables in another app', () => {
     );
   });
 });
+
+describe('grantReadFiles', () => {
+  const listFileReads = (bucket: string) => [
+    `s3:GetObject on ${bucket}/results/copy-${'?'.repeat(32)}/*`,
+    `s3:ListBucket on ${bucket}`,
+  ];
+
+  it('gives a function the bucket, and only the reads of the named job and its keys', () => {
+    const stack = createStack();
+    const api = createFunction(stack, 'Api');
+    const shop = createShop(stack, {
+      encryptionKey: new kms.Key(stack, 'Key'),
+      formerEncryptionKeys: [new kms.Key(stack, 'Old')],
+    });
+
+    shop.grantReadFiles(api.addAlias('live'), ['copy']);
+
+    expect(Object.keys(readEnvironment(api))).toEqual(['LANEKEEPER_BUCKET']);
+    expect(listPermissions(toTemplate(stack))['ApiRole']).toEqual([
+      'kms:Decrypt on Key',
+      'kms:Decrypt on Old',
+      ...listFileReads('ResultsBucket'),
+    ]);
+  });
+
+  it('works for a role in another app, also before CDK has read the parameter', () => {
+    const stack = createStackWithParameter(undefined);
+    const shop = Lanekeeper.fromLookup(stack, 'Shop', { parameterName });
+
+    shop.grantReadFiles(createRole(stack, 'Task', 'ecs-tasks'), ['copy']);
+
+    const permissions = listPermissions(toTemplate(stack))['Task'];
+    expect(permissions?.map((text) => text.replace(/ on [^/]+/, ' on bucket'))).toEqual(
+      listFileReads('bucket'),
+    );
+  });
+
+  it.each([
+    [['cpoy'], /grantReadFiles has "cpoy"/],
+    [['*'], /grantReadFiles takes the names of jobs/],
+    [undefined, /grantReadFiles takes the names of jobs, as in \['export'\], got undefined/],
+  ])('refuses the jobs %j', (names, message) => {
+    const stack = createStack();
+    const api = createFunction(stack, 'Api');
+
+    expect(() => createShop(stack).grantReadFiles(api, names as never)).toThrow(message);
+  });
+});
