@@ -91,16 +91,22 @@ describe("a forged row deletes none of another job's files", () => {
     };
   }
 
-  it('if an expired job names them as the files of its step, and as its input', async () => {
+  it.each(['step#a', 'inputKey'] as const)('if an expired job names them in %s', async (field) => {
     await using scene = await start();
     const { local, keys, now, due, erased } = scene;
     const step = { generation: 1, rank: 1, time: now, files: keys.map((key) => ({ key })) };
     const names = { 'step#a': step, inputKey: String(keys[0]) };
 
-    await put(local, { ...erased, ...due, ...names, status: 'failed', expiredAt: now });
+    await put(local, {
+      ...erased,
+      ...due,
+      [field]: names[field],
+      status: 'failed',
+      expiredAt: now,
+    });
     await local.clock.advance(hours(2));
 
-    expect(local.row(tables.jobs, ownKey)).toBeUndefined();
+    expect(local.telemetry('row-malformed')[0]?.reason).toContain(field);
     expect(await listKeys(local.backend.bucket, '')).toEqual(keys);
   });
 
@@ -127,6 +133,24 @@ describe("a forged row deletes none of another job's files", () => {
     await expect(erasure).rejects.toMatchObject({ code: 'row-malformed' });
     expect(await listKeys(local.backend.bucket, '')).toEqual(keys);
   });
+});
+
+it('gives neither a caller nor a worker the input of another job that a row names', async () => {
+  const inputs: string[] = [];
+  const define = <Name extends string>(name: Name) =>
+    defineJob({ name, input: v.string(), run: async ({ input }) => void inputs.push(input) });
+  const [own, other] = [define('pay'), define('pay-all')];
+  await using local = await startLocal({ jobs: [own, other] });
+  const startAt = new Date(local.clock.now() + hours(9));
+  await local.jobs.submit(other, { key: 'a', input: 'x'.repeat(20_000), startAt });
+  const [inputKey = ''] = await listKeys(local.backend.bucket, 'inputs/');
+  const { id } = await local.jobs.submit(own, { key: 'a', input: 'mine' });
+
+  await put(local, { ...local.row(tables.jobs, jobRowKey(id)), inputKey });
+  await local.clock.advance(minutes(10));
+
+  expect(inputs).toEqual([]);
+  await expect(local.jobs.readInput(own, 'a')).rejects.toThrow('"inputKey" is missing or invalid');
 });
 
 it("publishes no event for a row that bears another job's name", async () => {
