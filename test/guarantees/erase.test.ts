@@ -1,14 +1,17 @@
 import {
+  type Duration,
+  days,
   defineConsumer,
   defineJob,
   hours,
   type Job,
+  type JobClient,
   minutes,
   permanent,
   seconds,
 } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
-import { describe, expect, it } from 'vitest';
+import { assert, describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { plainText } from '../support/orders.ts';
 
@@ -137,6 +140,117 @@ describe('jobs.erase', () => {
       status: 'erased',
       unread: [{ id: 'payment', data: null }],
     });
+  });
+});
+
+describe('erasing a job by its event', () => {
+  /** Fails in its first `failures` runs. */
+  const defineFlaky = (failures: number, settings: { retention?: Duration } = {}) => {
+    let runs = 0;
+    return defineJob({
+      name: 'flaky',
+      input: z.string(),
+      notifications: { paid: z.number() },
+      retry: { maxAttempts: 1 },
+      ...settings,
+      async run() {
+        runs += 1;
+        if (runs <= failures) throw new Error('a bug');
+      },
+    });
+  };
+
+  function getFirstEventJob(local: LocalEnvironment, job: Job) {
+    const [event] = local.events(job);
+    assert(event);
+    return event.job;
+  }
+
+  async function runFirst(local: LocalEnvironment, job: ReturnType<typeof defineFlaky>) {
+    await local.jobs.submit(job, request);
+    await local.runUntilIdle();
+    return getFirstEventJob(local, job);
+  }
+
+  it.each([
+    ['is unchanged', async () => {}],
+    ['was cancelled', (jobs: JobClient, job: Job) => jobs.cancel(job, 'a')],
+    [
+      'keeps a notification',
+      (jobs: JobClient, job: ReturnType<typeof defineFlaky>) =>
+        jobs.notify(job, 'a', { name: 'paid', id: 'payment', data: 5 }),
+    ],
+  ])('erases a failed job that %s', async (_, change) => {
+    const flaky = defineFlaky(1);
+    await using local = await startLocal({ jobs: [flaky] });
+    const failed = await runFirst(local, flaky);
+    await change(local.jobs, flaky);
+
+    await local.jobs.erase(flaky, failed);
+
+    expect(await local.jobs.get(flaky, 'a')).toMatchObject({ status: 'erased' });
+  });
+
+  it.each([
+    ['succeeded', 1],
+    ['failed', 2],
+  ])('spares a job that was retried, before and after it has %s', async (status, failures) => {
+    const flaky = defineFlaky(failures);
+    await using local = await startLocal({ jobs: [flaky] });
+    const failed = await runFirst(local, flaky);
+
+    await local.jobs.retry(flaky, 'a');
+    await local.jobs.erase(flaky, failed);
+    await local.runUntilIdle();
+    await local.jobs.erase(flaky, failed);
+
+    expect(await local.jobs.get(flaky, 'a')).toMatchObject({ status });
+  });
+
+  it('spares a child that was cancelled before it ever ran, and is retried', async () => {
+    const order = defineJob({
+      name: 'order',
+      input: z.string(),
+      uses: [render],
+      run: async (job) =>
+        void (await job.call('render', render, { ...request, startAt: new Date('2026-02-01') })),
+    });
+    await using local = await startLocal({ jobs: [order, render] });
+    await local.jobs.submit(order, request);
+    await local.clock.advance(minutes(1));
+    await local.jobs.cancel(render, 'a');
+    await local.clock.advance(minutes(1));
+    await local.jobs.retry(render, 'a', { force: true });
+
+    await local.jobs.erase(render, getFirstEventJob(local, render));
+
+    expect(await local.jobs.get(render, 'a')).toMatchObject({ generation: 0, ended: false });
+  });
+
+  it('spares a new job that has got the key after the retention', async () => {
+    const flaky = defineFlaky(0, { retention: days(1) });
+    await using local = await startLocal({ jobs: [flaky] });
+    const old = await runFirst(local, flaky);
+    await local.clock.advance(days(3));
+    await runFirst(local, flaky);
+
+    await local.jobs.erase(flaky, old);
+
+    expect(local.events(flaky)).toHaveLength(2);
+    expect(await local.jobs.get(flaky, 'a')).toMatchObject({ status: 'succeeded' });
+  });
+
+  it("refuses another job's event, a whole event and a view, instead of doing nothing", async () => {
+    const flaky = defineFlaky(0);
+    await using local = await startLocal({ jobs: [flaky, render] });
+    const ofFlaky = await runFirst(local, flaky);
+
+    for (const erasing of [
+      () => local.jobs.erase(render, ofFlaky),
+      () => local.jobs.erase(flaky, local.events(flaky)[0] as never),
+      async () => local.jobs.erase(flaky, (await local.jobs.get(flaky, 'a')) as never),
+    ])
+      await expect(erasing()).rejects.toThrow('needs a key, or the whole event.job');
   });
 });
 

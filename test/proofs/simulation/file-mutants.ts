@@ -35,6 +35,11 @@ export const fileMutants: Mutants = {
   // A consumer that is faster than the mark of its event gets a dead letter.
   'early-erasure-is-fatal': [{ file: actions, find: 'throw ownOutage(', replace: 'throw fatal(' }],
 
+  // A late event erases a job that was retried, and has ended again.
+  'erasure-ignores-generation': [
+    { file: 'lib/jobs/fencing.ts', find: ' || job.generation !== generation', replace: '' },
+  ],
+
   // A child is erased while its parent is still waiting for the others.
   'erasure-ignores-parent': [
     {

@@ -4,9 +4,10 @@ import {
   type EventOf,
   snapshotProjection,
 } from '../../../../lib/index.ts';
+import { jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { definePlainTable } from '../../../support/tables.ts';
-import { eraseFamily, temporaryKey } from './erasing.ts';
+import { discardedKey, eraseFamily, temporaryKey } from './erasing.ts';
 import { declareTasks, type JobName, jobs } from './jobs.ts';
 import { retry } from './queues.ts';
 
@@ -70,10 +71,13 @@ function defineLogger(name: LoggerName) {
     async handle(event, { done, jobs: client }) {
       if (erases && event.job.key === temporaryKey)
         await eraseFamily(client, { parent: jobs.ordered, child: jobs.child }, temporaryKey);
+      if (erases && isDiscarding(event)) await client.erase(jobs.ordered, event.job);
       return done({ writes: [buildLogWrite(name, event)] });
     },
   });
 }
+
+const isDiscarding = ({ job, sequence }: TaskEvent) => job.key === discardedKey && sequence === 1;
 
 function buildLogWrite(logger: LoggerName, { id, job }: TaskEvent) {
   const key = rowKey(logger, job.id);
@@ -91,6 +95,19 @@ export function checkConsumers(local: SimulatedEnvironment): readonly string[] {
     ...checkLogs(local, 'mailer'),
     ...checkLogs(local, 'archiver'),
     ...checkTotals(local),
+    ...checkErasureByEvent(local),
+  ];
+}
+
+/** A job must be erased by its event, unless it was retried after that event. */
+function checkErasureByEvent(local: SimulatedEnvironment): string[] {
+  const event = readEvents(local, [jobs.ordered]).find(isDiscarding);
+  const row = event && local.row('jobs', jobRowKey(event.job.id));
+  if (event === undefined || row === undefined) return [];
+  const isErased = row['erasedAt'] !== undefined;
+  if (isErased === (row['generation'] === event.job.generation)) return [];
+  return [
+    `an event of generation ${event.job.generation} has ${isErased ? 'erased' : 'not erased'} job ${event.job.id} in generation ${row['generation']}`,
   ];
 }
 

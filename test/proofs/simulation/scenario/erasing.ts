@@ -3,6 +3,9 @@ import { isFailure, type Job, type JobClient } from '../../../../lib/index.ts';
 /** The consumer `archiver` erases the job `ordered` with this key, as soon as it gets an event of it. */
 export const temporaryKey = 'temporary';
 
+/** The consumer `archiver` passes the first event of the job `ordered` with this key to `jobs.erase`. */
+export const discardedKey = 'discarded';
+
 type Client = Pick<JobClient, 'erase' | 'readInput'>;
 
 /** `events-unpublished` is not among these, because a message or a job must wait then without any help. */

@@ -1,7 +1,7 @@
 import { type Duration, hours, minutes, seconds, zero } from '../../../../lib/core/time.ts';
 import type { PlannedFault } from '../../../../lib/local/simulation/planned-fault.ts';
 import { type Action, idle, type Picker, repeatCommits } from './actions.ts';
-import { temporaryKey } from './erasing.ts';
+import { discardedKey, temporaryKey } from './erasing.ts';
 import type { Workload } from './workloads.ts';
 
 /** Gives each job of a workload that has a file several, and lets code erase in place of the operator. */
@@ -72,6 +72,35 @@ export function generateErasedFamily(pick: Picker): Workload {
       { kind: 'retry', job: 'child', key: `ordered-${key}-2`, wait: zero },
     ],
     faults: pick.boolean(0.5) ? [delayMark(pick)] : [],
+  };
+}
+
+/**
+ * A consumer erases a failed job by its event, but is slow. An operator retries the job meanwhile, so the erasure may
+ * find it running, succeeded or failed again. A job that keeps a notification is cancelled before it is erased.
+ */
+export function generateErasureByEvent(pick: Picker): Workload {
+  const job = { job: 'ordered', key: discardedKey } as const;
+  const target = { functionName: 'archiver', at: 'commit', when: 'before' } as const;
+  const behaviour = pick.oneOf([
+    'album-after-bug',
+    'album-after-bug',
+    'fail',
+    'approval-after-bug',
+  ]);
+  const retry = (): Action => ({ kind: 'retry', ...job, wait: seconds(pick.oneOf([1, 20, 120])) });
+  return {
+    actions: [
+      { kind: 'submit', ...job, group: 'A', behaviour, wait: zero },
+      { kind: 'notify', ...job, name: 'approval', id: '1', wait: seconds(pick.oneOf([1, 20, 60])) },
+      ...Array.from({ length: pick.oneOf([0, 1, 2, 2]) }, retry),
+    ],
+    faults: [
+      pick.oneOf<PlannedFault>([
+        { kind: 'crash', target },
+        { kind: 'freeze', target, thawAt: minutes(pick.oneOf([1, 3])) },
+      ]),
+    ],
   };
 }
 

@@ -105,7 +105,8 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, jobs.generateCancelRequest],
   [1, outbox.generateRepeatedUpkeep],
   [1, generateLossAtBrokenTarget],
-  [3, queues.generateExhaustedBatch],
+  [1, erasure.generateErasureByEvent, 'erasure-ignores-generation'],
+  [2, queues.generateExhaustedBatch],
   [
     2,
     steps.generateBusyJob,
