@@ -29,7 +29,7 @@ const ownFiles = {
     const lanekeeper = new Lanekeeper(stack, 'Lanekeeper');
     const bundling = { externalModules: ['@aws-sdk/*'] };
     const api = new NodejsFunction(stack, 'Api', { entry: 'src/api.ts', bundling, functionName: 'api', timeout: Duration.minutes(2) });
-    lanekeeper.grantSubmit(api, ['render']);
+    lanekeeper.grantReadFiles(api, ['render']);
     lanekeeper.grantReadTables(api, ['documents']);`,
 };
 
