@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { onAws } from '../../../lib/aws/index.ts';
 import { openExisting } from '../../../lib/core/ports/bucket.ts';
@@ -8,10 +8,13 @@ import {
   type Consumer,
   days,
   defineConsumer,
+  defineJob,
   hours,
   type Job,
+  minutes,
   type Queue,
   seconds,
+  type Table,
 } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
 import { listKeys } from '../../jobs/helpers.ts';
@@ -22,7 +25,7 @@ type Links = { getLink(id: string, name: string): Promise<string | undefined> };
 const { tidy } = loadExample<{ tidy: Consumer }>('tidy.ts');
 
 const loadService = (edit = (code: string) => code) =>
-  loadExample<{ render: Job; edits: Queue }>('documents.ts', { edit });
+  loadExample<{ render: Job; edits: Queue; documents: Table }>('documents.ts', { edit });
 
 const createEdit = (version: number) => ({ id: 'memo', version, text: `text ${version}` });
 
@@ -32,6 +35,10 @@ const submit = (local: LocalEnvironment, render: Job, version: number) =>
 /** Returns the text behind the page's link, once the candidates are gone. */
 async function readAfterCleanup({ clock, backend }: Pick<LocalEnvironment, 'clock' | 'backend'>) {
   await clock.advance(hours(3));
+  return readPage({ backend });
+}
+
+async function readPage({ backend }: Pick<LocalEnvironment, 'backend'>) {
   const { getLink } = loadExample<Links>('links.ts', { backend });
   const link = await getLink('memo', 'page');
   return link && text(openExisting(backend.bucket, new URL(link).pathname.slice(1)));
@@ -116,6 +123,144 @@ describe('"Keep only the newest result"', () => {
     });
   });
 
+  it('links to a render that another job has started without a key', async () => {
+    const { render } = loadService();
+    const importer = defineJob({
+      name: 'import',
+      input: z.null(),
+      uses: [render],
+      run: async (job) => void (await job.submit('render', render, { input: createEdit(2) })),
+    });
+    await using local = await startLocal({ jobs: [render, importer], consumers: [tidy] });
+
+    await submit(local, render, 1);
+    await local.jobs.submit(importer, { key: 'a', input: null });
+    expect(await readAfterCleanup(local)).toBe('text 2');
+    await submit(local, render, 3);
+    await local.clock.advance(days(2));
+
+    expect(await readPage(local)).toBe('text 3');
+    expect(await listKeys(local.backend.bucket)).toHaveLength(2);
+  });
+
+  it('renders the version that a row has already, also once more under a new key', async () => {
+    const { render, documents } = loadService();
+    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
+    await local.tables.commit([{ put: documents, item: { id: 'memo', version: 7 } }]);
+
+    await submit(local, render, 7);
+    expect(await readAfterCleanup(local)).toBe('text 7');
+    await local.jobs.submit(render, { key: 'again', input: { ...createEdit(7), text: 'new' } });
+    await local.clock.advance(days(2));
+
+    expect(await readPage(local)).toBe('new');
+    expect(await listKeys(local.backend.bucket)).toHaveLength(2);
+  });
+
+  it('does not erase a job that its row names already, as after a restore of the jobs', async () => {
+    const { render, documents } = loadService();
+    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
+    const item = { id: 'memo', version: 7, renderKey: 'memo:7' };
+    await local.tables.commit([{ put: documents, item }]);
+
+    await submit(local, render, 7);
+    await local.clock.advance(days(2));
+
+    expect(await readPage(local)).toBe('text 7');
+  });
+
+  it('keeps a document deleted if an old edit comes late, until a higher version', async () => {
+    const { render } = loadService();
+    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
+
+    await submit(local, render, 2);
+    await local.jobs.submit(render, { key: 'memo:3', input: { ...createEdit(3), text: null } });
+    await submit(local, render, 1);
+    await local.clock.advance(days(2));
+
+    expect(await readPage(local)).toBeUndefined();
+    expect(await listKeys(local.backend.bucket)).toEqual([]);
+    await submit(local, render, 4);
+    expect(await readAfterCleanup(local)).toBe('text 4');
+  });
+
+  it('keeps the previous version if a render fails, and erases the render once it is cancelled', async () => {
+    const { render } = loadService();
+    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
+    await submit(local, render, 1);
+    await local.runUntilIdle();
+    local.faults.crash({ at: 'write', when: 'after', times: 5 });
+
+    await submit(local, render, 2);
+    await local.clock.advance(days(1));
+    expect(await local.jobs.get(render, 'memo:2')).toMatchObject({ status: 'failed' });
+    await local.jobs.cancel(render, 'memo:2');
+
+    expect(await readAfterCleanup(local)).toBe('text 1');
+    expect(await local.jobs.get(render, 'memo:2')).toMatchObject({ status: 'erased' });
+  });
+
+  it('spares a retried render if tidy is changed to erase failed ones, and is late', async () => {
+    const { render } = loadService();
+    const { tidy } = loadExample<{ tidy: Consumer }>('tidy.ts', {
+      edit: (code) => code.replace('render.cancelled', 'render.failed'),
+    });
+    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
+    local.faults.crash({ at: 'write', when: 'after', times: 5 });
+    const frozen = local.faults.freeze({ functionName: 'tidy', at: 'commit', when: 'before' });
+    await submit(local, render, 1);
+    while (local.events(render).length === 0) await local.clock.advance(seconds(10));
+
+    await local.jobs.retry(render, 'memo:1');
+    await local.clock.advance(seconds(5));
+    frozen.thaw();
+    await local.clock.advance(days(2));
+
+    expect(await readPage(local)).toBe('text 1');
+  });
+
+  it.each([0, 1, 2])(
+    'always has a link that opens while transactions are half visible, with seed %i',
+    async (seed) => {
+      const { render } = loadService();
+      await using local = await startLocal({ jobs: [render], consumers: [tidy], seed });
+      await submit(local, render, 1);
+      await local.runUntilIdle();
+      const seen = new Set<string | undefined>();
+
+      for (const version of [2, 3, 4]) {
+        local.faults.splitTransaction('complete', seconds(0.1));
+        await submit(local, render, version);
+        for (let reads = 0; reads < 40; reads++) {
+          seen.add(await readPage(local));
+          await local.clock.advance(seconds(reads < 30 ? 0.01 : 0.5));
+        }
+      }
+
+      expect(local.triggeredFaults()).toHaveLength(3);
+      expect([...seen]).toEqual(['text 1', 'text 2', 'text 3', 'text 4']);
+      expect(await local.jobs.get(render, 'memo:3')).toMatchObject({ status: 'erased' });
+    },
+  );
+
+  it('has a link that opens if its version is replaced and erased just after the read', async () => {
+    const { render } = loadService();
+    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
+    await submit(local, render, 1);
+    await local.runUntilIdle();
+    const { store } = local.backend;
+    const read = store.read.bind(store);
+    vi.spyOn(store, 'read').mockImplementationOnce(async (...args) => {
+      const row = await read(...args);
+      await submit(local, render, 2);
+      await local.clock.advance(minutes(5));
+      return row;
+    });
+
+    expect(await readPage(local)).toBe('text 1');
+    expect(await local.jobs.get(render, 'memo:1')).toMatchObject({ status: 'erased' });
+  });
+
   it('rightly warns that a retention deletes the current file', async () => {
     const { render } = loadService((code) =>
       code.replace('group:', `retention: ${days(1)}, group:`),
@@ -127,6 +272,31 @@ describe('"Keep only the newest result"', () => {
     await local.clock.advance(days(2));
 
     expect(await listKeys(local.backend.bucket)).toEqual([]);
+  });
+});
+
+describe('the test in "Export in pages"', () => {
+  const packages = { 'node:stream/consumers': { text } };
+  loadExample('export-orders.test.ts', { packages });
+
+  it('fails if the steps put their pages into an array', async () => {
+    let run = async () => {};
+    const collect = (_: string, test: typeof run) => {
+      run = test;
+    };
+    loadExample('export-orders.test.ts', {
+      packages: { ...packages, vitest: { expect, vi, it: collect } },
+      edit: (code) =>
+        code
+          .replace('for (let page', 'const pages: string[] = []; $&')
+          .replace(
+            'return response.text();',
+            'return pages[pages.push(await response.text()) - 1];',
+          )
+          .replace('yield rows;', 'yield* pages.splice(0);'),
+    });
+
+    await expect(run()).rejects.toMatchObject({ actual: 'c\n' });
   });
 });
 
