@@ -190,6 +190,9 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
     expect(local.videos.deadLetters()).toMatchObject([
       { body: '0', code: 'received-too-often', reason: expect.stringContaining('5 times') },
     ]);
+    expect(local.videos.deadLetters()[0]?.reason).toContain(
+      "can't wait for a later message of its own group",
+    );
   });
 });
 
