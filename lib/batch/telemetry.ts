@@ -42,8 +42,9 @@ function createOutcomeEvent(
   const fields = { ...describeMessage(message), at: endedAt };
   switch (outcome.kind) {
     case 'done': {
-      const kind = outcome.duplicate ? 'message-duplicate' : 'message-done';
-      return { ...fields, kind, duration: elapsed(startedAt, endedAt) };
+      const duration = elapsed(startedAt, endedAt);
+      if (!outcome.duplicate) return { ...fields, kind: 'message-done', duration };
+      return { ...fields, kind: 'message-duplicate', duration, inboxId: outcome.inboxId };
     }
     case 'failed': {
       const { attempt, failure, failingFor, blocksGroup } = outcome;

@@ -25,16 +25,11 @@ export async function buildReport({ local, keys, duplicateSubmissions }: Exports
     publishedEvents,
     duplicates: {
       submissions: duplicateSubmissions,
-      commands: local.telemetry('message-duplicate').filter(isCommand).length,
+      commands: local.telemetry('job-message-duplicate').length,
       events: events.length - publishedEvents,
     },
     catalogue: await describeCatalogue(local, views),
   };
-}
-
-/** Checks whether a message went to a job's worker. All other messages are events for the catalogue. */
-export function isCommand({ queue }: { readonly queue: string }): boolean {
-  return queue.includes('job-');
 }
 
 async function getJob(local: LocalEnvironment, key: string): Promise<ExportView> {

@@ -3,6 +3,7 @@ import {
   defineJob,
   defineQueue,
   fifoHandler,
+  type Message,
   minutes,
   permanent,
   seconds,
@@ -10,6 +11,7 @@ import {
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { Reporter } from '../../lib/tools/dev/reporter.ts';
 import { createShop, defineNotes, Note, textsOf, usePglite, writeEffect } from './support/shop.ts';
 
 const { db, adapter } = usePglite();
@@ -40,6 +42,54 @@ describe('handleOnce', () => {
 
     expect(new Set(local.telemetry('message-done').map(({ messageId }) => messageId)).size).toBe(2);
     expect(await shop.readEffects()).toEqual(['a']);
+  });
+
+  it.each(['queue', 'fifoHandler'])(
+    'reports the id of a duplicate that it skips in a %s',
+    async (kind) => {
+      const { postgres } = createShop(adapter);
+      const id = ({ body }: Message<{ text: string }>) => body.text;
+      const settings = {
+        schema: Note,
+        handle: postgres.handleOnce('notes', async () => {}, { id }),
+      };
+      await using local = await startLocal({
+        postgres,
+        ...(kind === 'queue'
+          ? { queues: [defineQueue({ name: 'notes', uses: [postgres], ...settings })] }
+          : { handlers: { 'notes.fifo': fifoHandler(settings) } }),
+      });
+
+      for (const [index, text] of ['a', 'b', 'a'].entries())
+        await local.queue('notes.fifo').send({ text }, { group: 'ada', dedupId: `send-${index}` });
+      await local.runUntilIdle();
+
+      expect(local.telemetry('message-duplicate')).toMatchObject([
+        { groupId: 'ada', inboxId: 'a' },
+      ]);
+    },
+  );
+
+  it('shows a duplicate under dev as skipped, and not as a success too', async () => {
+    const { postgres } = createShop(adapter);
+    const outcomes: string[] = [];
+    const reporter = new Reporter({
+      name: 'notes',
+      getStore: () => expect.unreachable('only a job is read'),
+      emit: (event) => outcomes.push(event.kind === 'outcome' ? event.outcome : event.kind),
+    });
+    const handler = fifoHandler({
+      schema: Note,
+      handle: postgres.handleOnce('notes', async () => {}),
+    });
+    const handlers = { 'notes.fifo': reporter.wrap(handler, 'queue') };
+    await using local = await startLocal({ postgres, handlers, observe: reporter.observe });
+    local.faults.deliverTwice('notes.fifo');
+
+    await local.queue('notes.fifo').send({ text: 'a' }, { group: 'ada' });
+    await local.runUntilIdle();
+
+    expect(outcomes).toEqual(['succeeded', 'skipped']);
   });
 
   it('rolls back after an error, after retryLater, and when its time is up', async () => {

@@ -58,6 +58,7 @@ export const sampleEvents: {
     failure,
   },
   'task-protection-failed': { kind: 'task-protection-failed', at: message.at, failure },
+  'job-message-duplicate': { ...message, kind: 'job-message-duplicate' },
   'job-message-ignored': { ...message, kind: 'job-message-ignored', reason: 'deleted' },
   'job-message-deferred': { ...message, kind: 'job-message-deferred', reason: 'unknown-job' },
   'early-send-failed': {

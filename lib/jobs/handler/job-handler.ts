@@ -196,12 +196,10 @@ async function handleUnclaimedJob(
     case 'crashed':
       return handleCrash(policy.engine, claim.job, context);
     case 'outdated':
-    case 'already-ended': {
+    case 'already-ended':
       // SQS delivered the command twice, or a worker returned it because DynamoDB didn't confirm the job's end.
-      const duration = elapsed(request.now, backend.clock.now());
-      emitForCommand(backend, message, { kind: 'message-duplicate', duration });
+      emitForCommand(backend, message, { kind: 'job-message-duplicate' });
       return { kind: 'done' };
-    }
     case 'deleted':
       emitForCommand(backend, message, { kind: 'job-message-ignored', reason: 'deleted' });
       return { kind: 'done' };

@@ -35,6 +35,7 @@ const kinds = Object.keys(telemetryFormats) as readonly TelemetryEvent['kind'][]
 const listedKinds: readonly TelemetryEvent['kind'][] = [
   'message-failed',
   'message-dead-lettered',
+  'message-duplicate',
   'attempt-failed',
   'step-failed',
   'job-failed',

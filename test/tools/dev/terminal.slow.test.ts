@@ -60,6 +60,21 @@ it('prints a command that works for a group whose key begins with a dash', () =>
   expect(take()).toContain(': npx --no-install lanekeeper groups retry -- invoice -100123\n');
 });
 
+it('shows the inbox id of a duplicate that it has skipped', async () => {
+  await using project = await startProject(`
+    const inbox = { id: ({ body }) => body.split('/')[0] };
+    export default { queues: [defineQueue({ name: 'own', parse: String, inbox, async handle() {} })] };`);
+  const { show, take } = openTerminal();
+
+  for (const body of ['order-7_paid/1', 'order-7_paid/2']) await project.send('own.fifo', body);
+  await waitUntil(() => project.getEvents('outcome').length === 2);
+
+  for (const event of project.getEvents('outcome')) show(event);
+  expect(take()).toMatch(
+    /\nown +message \S+ is a duplicate \(inbox id order-7_paid\), and was skipped\n$/,
+  );
+});
+
 it('says how jobs and messages have ended, with only the frames of the user’s code', async () => {
   await using project = await startProject(`
     import * as v from 'valibot';
