@@ -4,6 +4,7 @@ import type { Backend, Carrier, Observer } from '../core/ports/backend.ts';
 import { instrument } from '../core/telemetry/instrument.ts';
 import type { MessageFields, TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
+import { findJobKey } from './event-body.ts';
 import type { Outcome } from './run-batch.ts';
 import { isRedriven } from './sqs-messages.ts';
 
@@ -39,7 +40,10 @@ function createOutcomeEvent(
   startedAt: Instant,
   endedAt: Instant,
 ): TelemetryEvent {
-  const fields = { ...describeMessage(message), at: endedAt };
+  // The key takes another parse of the body, so only what is logged by default gets it.
+  const isLogged = 'failure' in outcome || 'duplicate' in outcome;
+  const key = isLogged && findJobKey(message.record.body);
+  const fields = { ...describeMessage(message), ...(key && { key }), at: endedAt };
   switch (outcome.kind) {
     case 'done': {
       const duration = elapsed(startedAt, endedAt);

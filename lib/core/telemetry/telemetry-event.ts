@@ -236,6 +236,8 @@ export interface MessageFields {
   messageId: string;
   /** Rises within a group, with gaps. Undefined for standard queues and streams. */
   sequenceNumber: string | undefined;
+  /** The job's key, in the failure, dead letter or `message-duplicate` of a message that is about a job. */
+  key?: string;
 }
 
 /** Identifies the job and the attempt of a {@link TelemetryEvent}. */

@@ -134,7 +134,8 @@ export const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): 
 /** For example "has failed 6 times with RangeError. The next attempt is in 9 min, or sooner after a retry." */
 export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
   const times = message.attempts === 1 ? 'once' : `${message.attempts} times`;
-  return say`has failed ${times} with ${code(message.error)}. ${describeNextAttempt(message, now)}.`;
+  const job = message.key && say`is about the job ${code(message.key)}, and `;
+  return say`${job}has failed ${times} with ${code(message.error)}. ${describeNextAttempt(message, now)}.`;
 }
 
 function describeNextAttempt(message: FailingMessageView, now: Instant): string {

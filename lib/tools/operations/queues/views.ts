@@ -37,7 +37,7 @@ export interface QueueTotals extends Pick<QueueView, 'name' | 'deadLetters'> {
 
 /** A message whose last attempt has failed. In a FIFO queue, the rest of its group waits behind it. */
 export interface FailingMessageView
-  extends Pick<Failing, 'attempts' | 'since' | 'nextAttemptAt' | 'requestId'> {
+  extends Pick<Failing, 'key' | 'attempts' | 'since' | 'nextAttemptAt' | 'requestId'> {
   readonly id: string;
   /** The failure's code, or the name of its error. */
   readonly error: string;
@@ -58,6 +58,8 @@ export interface DeadLetterView {
   readonly id: string;
   /** Empty for most messages of a standard queue. */
   readonly groupId: string;
+  /** The job's key, if the message is about a job. */
+  readonly key: string | undefined;
   readonly failedAt: Instant;
   /** The failure's code, or the name of its error. */
   readonly error: string;

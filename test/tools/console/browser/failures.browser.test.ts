@@ -1,4 +1,4 @@
-import { defineJob, defineQueue, minutes, permanent, seconds } from 'lanekeeper';
+import { defineConsumer, defineJob, defineQueue, minutes, permanent, seconds } from 'lanekeeper';
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startLocalSource } from '../../../support/local-source.ts';
@@ -115,4 +115,31 @@ describe('after a bad deployment', () => {
 
     expect(deployment.runs).toEqual(['next']);
   });
+});
+
+it("a consumer's failing message and its dead letter name their job by its key", async () => {
+  const invoice = defineJob({ name: 'invoice', input: v.null(), run: async () => {} });
+  const mail = defineConsumer({
+    name: 'mail',
+    events: invoice,
+    async handle({ job }) {
+      if (job.key === 'inv-7') throw permanent('no-address', 'the address is missing');
+      throw new RangeError('Invalid time value');
+    },
+  });
+  const { local, dev } = startLocalSource({ jobs: [invoice], consumers: [mail] });
+  onTestFinished(async () => local[Symbol.asyncDispose]());
+  for (const key of ['inv-7', 'inv-8']) await local.jobs.submit(invoice, { key, input: null });
+  await local.clock.advance(seconds(10));
+  const url = await serve(dev);
+  const page = await openTab();
+  await page.goto(url);
+
+  await page.getByRole('link', { name: 'Open queue' }).click();
+  await page.getByRole('button', { name: 'Show failures and bodies' }).click();
+  await page.getByText(/^A message about the job inv-7 failed at/).waitFor();
+  await page.getByRole('row', { name: /about the job inv-8/ }).waitFor();
+  await page.getByRole('link', { name: 'Why it fails' }).click();
+
+  await page.getByText(/^It is about the job inv-8, and has failed/).waitFor();
 });

@@ -72,10 +72,13 @@ function DeadLetter({
   onDone(): void;
 }) {
   const request = { queue, id: letter.id, until: useNow() };
+  const subject = letter.key
+    ? say` about the job ${code(letter.key)}`
+    : letter.groupId && ` of ${letter.groupId}`;
   return (
     <Finding
       look={looks.failed}
-      title={say`A message${letter.groupId && ` of ${letter.groupId}`} failed at ${time(letter.failedAt)} with ${code(letter.error)}`}
+      title={say`A message${subject} failed at ${time(letter.failedAt)} with ${code(letter.error)}`}
       detail={[letter.reason]}
       buttons={
         <>

@@ -40,11 +40,14 @@ export function FailingMessages({ messages }: { messages: Messages }) {
 const columns: readonly Column<FailingMessageView>[] = [
   {
     title: 'Group',
-    render: ({ queue: name, group: key }) => (
+    render: ({ queue: name, group, key }) => (
       <>
-        <NameLink to={{ kind: 'group', name, key }} text={key} />
+        <NameLink to={{ kind: 'group', name, key: group }} text={group} />
         <br />
-        <small>of {name}</small>
+        <small>
+          of {name}
+          {key && `, about the job ${key}`}
+        </small>
       </>
     ),
   },
