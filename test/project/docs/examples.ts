@@ -1,5 +1,6 @@
 import * as crypto from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import * as util from 'node:util';
 import { compileFunction } from 'node:vm';
 import { transformSync } from 'esbuild';
 import * as vitest from 'vitest';
@@ -39,6 +40,7 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
     },
     'lanekeeper/local': local,
     'node:crypto': crypto,
+    'node:util': util,
     vitest,
     zod,
     ...options.packages,

@@ -17,7 +17,7 @@ const orders = [
   { id: 'first', cents: 1200 },
   { id: 'second', cents: 800 },
 ];
-const payment = { paymentId: 'payment-1', accountId: 'account-7', cents: 500 };
+const payment = { eventId: 'event-1', paymentId: 'payment-1', accountId: 'account-7', cents: 500 };
 
 /** Starts the one export of an example, a queue or a handler. Its messages are all in the group `customer-7`. */
 async function startQueue(name: string, bodies: readonly Json[], edit = (code: string) => code) {
@@ -110,18 +110,32 @@ describe('"Retries and dead letters"', () => {
 });
 
 describe('a payment', () => {
-  it.each([
-    ['payments.ts', 2],
-    ['from-idempotency-table.ts', 1],
-  ])('counts once in %s after %i sends and a second delivery', async (name, sends) => {
-    await using local = await startQueue(name, repeat(payment, sends));
-    local.faults.deliverTwice('payments.fifo');
+  it.each(['payments.ts', 'from-idempotency-table.ts'])(
+    'counts once in %s after two sends and a second delivery',
+    async (name) => {
+      await using local = await startQueue(name, [payment, payment]);
+      local.faults.deliverTwice('payments.fifo');
 
-    await local.runUntilIdle();
+      await local.runUntilIdle();
 
-    expect(local.triggeredFaults()).toHaveLength(1);
-    expect(local.row('wallets', { ownerId: 'account-7' })).toMatchObject({ cents: 500 });
-  });
+      expect(local.triggeredFaults()).toHaveLength(1);
+      expect(local.row('wallets', { ownerId: 'account-7' })).toMatchObject({ cents: 500 });
+    },
+  );
+
+  it.each(['payments.ts', 'from-idempotency-table.ts'])(
+    'is not taken for a duplicate of its refund in %s',
+    async (name) => {
+      await using local = await startQueue(name, [
+        payment,
+        { ...payment, eventId: 'event-2', cents: -200 },
+      ]);
+
+      await local.runUntilIdle();
+
+      expect(local.row('wallets', { ownerId: 'account-7' })).toMatchObject({ cents: 300 });
+    },
+  );
 
   it('is retried with the same key in from-idempotency-api.ts, and its duplicate is skipped', async () => {
     const requests = fakeServer(503);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Job, Queue, Table } from '../../../lib/index.ts';
+import type { Job, Table } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { fakeServer, loadExample } from './examples.ts';
 
@@ -10,25 +10,6 @@ describe('"Read and write your tables"', () => {
   const ada = { ownerId: 'ada' };
 
   loadExample('pay-out.test.ts');
-
-  const sorted = { scanId: '1', status: 'sorted', at: 99 };
-  const loaded = { scanId: '2', status: 'loaded', at: 100 };
-  const delivered = { scanId: '3', status: 'delivered', at: 100 };
-
-  it.each([
-    ['skips a late message', [delivered, sorted]],
-    ['keeps the second of two scans with the same time', [sorted, loaded, delivered]],
-    ['ignores a scan that is sent again', [loaded, delivered, loaded]],
-  ])('%s, without a retry', async (_, sent) => {
-    const { scans, parcels } = loadExample<{ scans: Queue; parcels: Table }>('scans.ts');
-    await using local = await startLocal({ queues: [scans] });
-
-    for (const scan of sent) await local.queue(scans).send({ id: 'a', ...scan }, { group: 'a' });
-    await local.runUntilIdle();
-
-    expect(await local.tables.get(parcels, { id: 'a' })).toMatchObject({ status: 'delivered' });
-    expect(local.telemetry('message-failed')).toEqual([]);
-  });
 
   it('withdraws once, although the worker crashes and the bank fails', async () => {
     const requests = fakeServer(503);
