@@ -15,6 +15,7 @@ import type { Jsonable } from '../../core/values/values.ts';
 
 /**
  * Describes one of your DynamoDB tables. List the result in the `uses` of the jobs, queues and consumers that need it.
+ * If lanekeeper creates the table, DynamoDB deletes each row after the time in its attribute `ttl`, if it has one.
  *
  * @throws Failure `setting-unknown` or `setting-invalid`
  * @example
@@ -79,7 +80,7 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
   readonly partitionKey: KeySetting<PK, Stored>;
   /** Like `partitionKey`. @default none */
   readonly sortKey?: KeySetting<SK, Stored>;
-  /** The attribute in which the tombstones of a projection store their expiry. @default 'ttl' */
+  /** The attribute with a row's expiry, in seconds since 1970. A projection's tombstones use it too. @default 'ttl' */
   readonly timeToLiveAttribute?: string;
 }
 
