@@ -50,18 +50,18 @@ describe('the test in "Messages that come twice, late or early"', () => {
 
 describe('the ledger', () => {
   it('ends with the same rows under random faults, if events are shuffled and repeated', async () => {
-    const { webhooks, accounts, ledger } = loadService();
+    const { webhooks, signUps, ledger } = loadService();
     const events = [created, paid, refunded, refundedAgain, otherPaid];
 
     const result = await simulate({
-      queues: [webhooks],
+      queues: [webhooks, signUps],
       seeds: 200,
       async scenario(local, random) {
-        await local.tables.commit([{ put: accounts, item: { ...ada, name: 'Ada' } }]);
         const shuffled = [...events, ...events]
           .map((event) => ({ event, place: random.fraction() }))
           .toSorted((a, b) => a.place - b.place);
         for (const { event } of shuffled) await local.queue(webhooks).send(event, group);
+        await local.queue(signUps).send({ ...ada, name: 'Ada' }, group);
       },
       async check(local) {
         expect(readBalance(local)).toBe(550);
