@@ -1,3 +1,4 @@
+import { groupBy } from '../core/cursor.ts';
 import type { Batch } from './run-batch.ts';
 
 /** Messages that must run one after another. */
@@ -53,12 +54,5 @@ export class WaitingGroups<M> {
 
 /** Each group keeps the order of the batch. Its messages need not be adjacent there. */
 export function splitIntoGroups<M>({ messages, orderKey }: Batch<M>): Group<M>[] {
-  const groups = new Map<string | M, Group<M>>();
-  for (const message of messages) {
-    const key = orderKey(message) ?? message;
-    const group = groups.get(key);
-    if (group) group.push(message);
-    else groups.set(key, [message]);
-  }
-  return [...groups.values()];
+  return [...groupBy(messages, (message) => orderKey(message) ?? message).values()];
 }

@@ -21,3 +21,15 @@ export function splitIntoChunks<Item>(items: readonly Item[], size: number): (re
   const length = Math.ceil(items.length / size);
   return Array.from({ length }, (_, index) => items.slice(index * size, (index + 1) * size));
 }
+
+/** Does what `Map.groupBy` does, which Node.js 20 lacks. The groups and their items keep the order of the list. */
+export function groupBy<Item, Key>(items: readonly Item[], findKey: (item: Item) => Key) {
+  const groups = new Map<Key, [Item, ...Item[]]>();
+  for (const item of items) {
+    const key = findKey(item);
+    const group = groups.get(key);
+    if (group) group.push(item);
+    else groups.set(key, [item]);
+  }
+  return groups;
+}

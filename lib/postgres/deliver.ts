@@ -1,4 +1,5 @@
 // Sends the rows of one read: the groups in parallel, and the rows of each group one after the other.
+import { groupBy } from '../core/cursor.ts';
 import { classifyOwnError } from '../core/failures/classify-own-error.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { InvocationScope } from '../core/ports/invocation-scope.ts';
@@ -61,8 +62,7 @@ function createBlock(
  * perhaps thousands of groups. One group is no proof, because the error may come from its row.
  */
 function mergeOutages(blocks: readonly Block[], sent: readonly OutboxRow[]): readonly Block[] {
-  return [...new Set(blocks.map(({ target }) => target))].flatMap((target) => {
-    const own = blocks.filter((block) => block.target === target);
+  return [...groupBy(blocks, ({ target }) => target)].flatMap(([target, own]) => {
     const outages = own.filter(({ kind }) => kind === 'outage');
     const isDown = outages.length > 1 && !sent.some((row) => row.target === target);
     return isDown ? [{ ...(outages[0] as Block), group: '' }] : own;

@@ -1,3 +1,4 @@
+import { groupBy } from '../core/cursor.ts';
 import { transient } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { formatIsoTime, type Instant, maxTime } from '../core/time.ts';
@@ -54,7 +55,8 @@ export class Drain {
     const request = { now: this.#formatNow(), skip, limits, queue };
     const read = await this.#database.call<Read>('read', request);
     requireOwnDatabase(read);
-    const groups = groupRows(read.rows);
+    // The keys are those that the SQL function `read` compares with `skip`.
+    const groups = groupBy(read.rows, ({ target, group }) => `${target} ${group}`);
     const busy = [...groups].filter(([, rows]) => rows.length === limits.rowsPerGroup);
     // The list grows while other rows wait behind busy groups. After that, all groups get their turn again.
     const skipsMore = read.hasMore && busy.length > 0 && skip.length < maxSkippedGroups;
@@ -91,14 +93,4 @@ export class Drain {
   #formatNow(): string {
     return formatIsoTime(this.#backend.clock.now());
   }
-}
-
-/** The keys are those that the SQL function `read` compares with `skip`. */
-function groupRows(rows: readonly OutboxRow[]): ReadonlyMap<string, readonly OutboxRow[]> {
-  const groups = new Map<string, OutboxRow[]>();
-  for (const row of rows) {
-    const key = `${row.target} ${row.group}`;
-    groups.set(key, [...(groups.get(key) ?? []), row]);
-  }
-  return groups;
 }

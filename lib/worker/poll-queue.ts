@@ -1,4 +1,5 @@
 import { isFifoRecord, parseSqsRecord, readReceiveCount } from '../batch/sqs-messages.ts';
+import { groupBy } from '../core/cursor.ts';
 import { classifyOwnError } from '../core/failures/classify-own-error.ts';
 import { isFailure } from '../core/failures/failure.ts';
 import type { VisibilityChange } from '../core/ports/visibility.ts';
@@ -134,13 +135,10 @@ function splitRecordsByGroup(
   { passesWholeGroups }: Poller,
   messages: readonly HeldMessage[],
 ): (readonly HeldMessage[])[] {
-  const groups = new Map<string, readonly HeldMessage[]>();
-  for (const message of messages) {
-    const { record } = message;
+  const groups = groupBy(messages, ({ record }) => {
     const isShared = passesWholeGroups && !isFifoRecord(record) && readReceiveCount(record) === 1;
-    const groupId = isShared ? '' : parseSqsRecord(record).groupId;
-    groups.set(groupId, [...(groups.get(groupId) ?? []), message]);
-  }
+    return isShared ? '' : parseSqsRecord(record).groupId;
+  });
   return [...groups.values()];
 }
 

@@ -1,3 +1,4 @@
+import { groupBy } from '../../core/cursor.ts';
 import { settingFailure } from '../../core/failures/failure.ts';
 import { isName } from '../../core/ids.ts';
 import type { Job } from '../job.ts';
@@ -10,13 +11,9 @@ export function getQueueName(job: Job): string {
 
 /** Returns the jobs of each queue, by the queue's name. @throws Failure `setting-invalid` for a bad `sharedQueue` */
 export function groupByQueue(jobs: readonly Job[]): ReadonlyMap<string, readonly Job[]> {
-  const queues = new Map<string, readonly Job[]>();
-  for (const job of jobs) {
-    const name = getQueueName(job);
-    if (name !== job.name) checkSharedQueue(job, name, jobs);
-    queues.set(name, [...(queues.get(name) ?? []), job]);
-  }
-  return queues;
+  for (const job of jobs)
+    if (getQueueName(job) !== job.name) checkSharedQueue(job, getQueueName(job), jobs);
+  return groupBy(jobs, getQueueName);
 }
 
 /** The command line takes the name of a job or a queue, so one name must not stand for two queues. */

@@ -1,5 +1,6 @@
 // What only services in memory can show: SQS can't list waiting messages, and DynamoDB would need a scan.
 
+import { groupBy } from '../../core/cursor.ts';
 import type { Row } from '../../core/ports/store.ts';
 import {
   isCursorKey,
@@ -29,12 +30,7 @@ const maxRows = 100;
 /** Lists the first messages of the first groups of each queue, in the order of their delivery. */
 export function listWaitingMessages(memory: Memory, now: Instant) {
   return memory.listQueues().map((queue) => {
-    const groups = new Map<string, StoredMessage[]>();
-    for (const message of queue.messages()) {
-      const messages = groups.get(message.group) ?? [];
-      messages.push(message);
-      groups.set(message.group, messages);
-    }
+    const groups = groupBy(queue.messages(), ({ group }) => group);
     const firstGroups = [...groups].slice(0, maxGroups).map(([group, messages]) => ({
       group,
       count: messages.length,

@@ -1,5 +1,6 @@
 // The order in which a bulk action changes its jobs.
 
+import { groupBy } from '../../../../core/cursor.ts';
 import type { JobId } from '../../../../core/ids.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
 
@@ -44,13 +45,8 @@ export function planCancel(jobs: readonly JobRow[]): readonly Round[] {
 
 /** Returns the jobs of each group in the order of their submission. A job without a group is alone. */
 export function splitByGroup(jobs: readonly JobRow[]): readonly Sequence[] {
-  const groups = new Map<string, JobRow[]>();
-  for (const job of jobs.toSorted((a, b) => (a.incarnation < b.incarnation ? -1 : 1))) {
-    const group = groups.get(job.group ?? job.id) ?? [];
-    groups.set(job.group ?? job.id, group);
-    group.push(job);
-  }
-  return [...groups.values()];
+  const sorted = jobs.toSorted((a, b) => (a.incarnation < b.incarnation ? -1 : 1));
+  return [...groupBy(sorted, ({ group, id }) => group ?? id).values()];
 }
 
 /** Looks only at the parents and children among these jobs. */
