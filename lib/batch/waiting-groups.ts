@@ -1,4 +1,4 @@
-import { groupBy } from '../core/cursor.ts';
+import { countLeading, groupBy } from '../core/cursor.ts';
 import type { Batch } from './run-batch.ts';
 
 /** Messages that must run one after another. */
@@ -33,13 +33,8 @@ export class WaitingGroups<M> {
 
   /** Finds the group's place by binary search, since a stream's batch can have thousands of keys. */
   add(group: Group<M>): void {
-    let [low, high] = [0, this.size];
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (this.#isOlder(this.#groups[middle] as Group<M>, group)) low = middle + 1;
-      else high = middle;
-    }
-    this.#groups.splice(low, 0, group);
+    const place = countLeading(this.#groups, (other) => this.#isOlder(other, group));
+    this.#groups.splice(place, 0, group);
   }
 
   hasOlderThan(group: Group<M>): boolean {

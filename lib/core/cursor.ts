@@ -33,3 +33,15 @@ export function groupBy<Item, Key>(items: readonly Item[], findKey: (item: Item)
   }
   return groups;
 }
+
+/** Counts by binary search the items for which `holds` is true. They must all come before the others. */
+export function countLeading<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (holds(items[middle] as Item)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

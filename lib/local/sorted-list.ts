@@ -1,3 +1,5 @@
+import { countLeading } from '../core/cursor.ts';
+
 const maxChunkLength = 512;
 
 /** Keeps items sorted. They are stored in short chunks, so adding or deleting one moves only its neighbours. */
@@ -56,16 +58,4 @@ export class SortedList<Item> {
     const chunk = this.#chunks[chunkIndex] ?? [];
     return { chunk, chunkIndex, index: countLeading(chunk, isBefore) };
   }
-}
-
-/** Counts by binary search the items for which `holds` is true. They must all come before the others. */
-export function countLeading<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(items[middle] as Item)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

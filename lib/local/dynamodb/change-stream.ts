@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DynamoDBRecord } from 'aws-lambda';
+import { countLeading } from '../../core/cursor.ts';
 import { sha256 } from '../../core/ids.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import type { Row } from '../../core/ports/store.ts';
 import type { PrimaryKey } from '../../core/ports/table.ts';
 import { days, formatIsoTime, type Instant, subtractDuration } from '../../core/time.ts';
 import { marshall } from '../../core/values/dynamodb-json.ts';
-import { countLeading } from '../sorted-list.ts';
 
 export interface RowChange {
   readonly key: PrimaryKey;
