@@ -14,6 +14,7 @@ import { fatal, isFailure } from '../../core/failures/failure.ts';
 import type { Bucket } from '../../core/ports/bucket.ts';
 import {
   checkSendRequest,
+  failAll,
   findTimingProblem,
   type Sender,
   type TargetType,
@@ -99,8 +100,7 @@ export function createAwsSender(addresses: NameMap, clients: SenderClients): Sen
     async send(name, messages, scope) {
       checkSendRequest(messages);
       const target = ownTargets.get(name) ?? (await findTarget(name));
-      if (typeof target === 'string')
-        return messages.map(() => ({ kind: 'outage', reason: target }));
+      if (typeof target === 'string') return failAll(messages, target);
 
       const transport = transports.get(target.kind) ?? createTransport(target.kind, clients);
       transports.set(target.kind, transport);

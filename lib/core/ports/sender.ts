@@ -129,3 +129,7 @@ export function countMessageBytes(message: Pick<OutgoingMessage, 'body' | 'attri
   }
   return size;
 }
+
+export function failAll(messages: readonly OutgoingMessage[], reason: string): SendResult[] {
+  return messages.map(() => ({ kind: 'outage', reason }));
+}

@@ -2,10 +2,10 @@ import { isFailure } from '../../core/failures/failure.ts';
 import { redactMessage } from '../../core/failures/failure-text.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
-import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
+import { failAll, type OutgoingMessage, type SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, milliseconds, minutes } from '../../core/time.ts';
-import { batchSends, failAll, type Send } from './send-batches.ts';
+import { batchSends, type Send } from './send-batches.ts';
 
 /** The relay has usually sent the message within this time, so a longer wait would only hold up the caller. */
 const timeout = milliseconds(500);

@@ -1,6 +1,7 @@
 import { redactMessage } from '../../core/failures/failure-text.ts';
 import {
   countMessageBytes,
+  failAll,
   type OutgoingMessage,
   type SendResult,
 } from '../../core/ports/sender.ts';
@@ -58,8 +59,4 @@ export function batchSends(sendRequest: SendRequest): Send {
 function fitsInto(batch: Batch, message: OutgoingMessage, bytes: number): boolean {
   if (batch.messages.some(({ groupId }) => groupId === message.groupId)) return false;
   return batch.bytes + bytes <= batchLimits.bytes;
-}
-
-export function failAll(messages: readonly OutgoingMessage[], reason: string): SendResult[] {
-  return messages.map(() => ({ kind: 'outage', reason }));
 }

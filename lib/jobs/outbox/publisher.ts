@@ -1,9 +1,9 @@
 import type { Backend } from '../../core/ports/backend.ts';
 import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
-import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
+import { failAll, type OutgoingMessage, type SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, seconds } from '../../core/time.ts';
-import { batchSends, failAll, type Send } from '../engine/send-batches.ts';
+import { batchSends, type Send } from '../engine/send-batches.ts';
 
 /** A target that has not responded twice is skipped for this long, so that it doesn't use up the time of the others. */
 const pause = seconds(5);

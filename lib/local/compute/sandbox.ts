@@ -7,7 +7,7 @@ import type { Bucket, CreateResult } from '../../core/ports/bucket.ts';
 import type { Clock, Random } from '../../core/ports/clock.ts';
 import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { EntryResult, Receiver } from '../../core/ports/receiver.ts';
-import type { Sender } from '../../core/ports/sender.ts';
+import { failAll, type Sender } from '../../core/ports/sender.ts';
 import {
   type CommitResult,
   contentionFailure,
@@ -197,13 +197,12 @@ function wrapSender(sender: Sender, sandbox: SandboxContext): Sender {
       }),
     send(target, messages, scope) {
       if (isClosed(scope)) return sender.send(target, messages, scope);
-      const failAll = (reason: string) => messages.map(() => ({ kind: 'outage' as const, reason }));
       return callService(sandbox, {
         service: 'sqs',
         points: ['publish'],
         send: () => sender.send(target, messages),
-        onLostResponse: () => failAll('the response was lost'),
-        onOutage: () => failAll('sqs is unavailable'),
+        onLostResponse: () => failAll(messages, 'the response was lost'),
+        onOutage: () => failAll(messages, 'sqs is unavailable'),
       });
     },
   };

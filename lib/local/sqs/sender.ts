@@ -2,6 +2,7 @@ import { isFailure } from '../../core/failures/failure.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import {
   checkSendRequest,
+  failAll,
   findTimingProblem,
   type OutgoingMessage,
   type Sender,
@@ -35,17 +36,10 @@ export function createMemorySender(
       checkSendRequest(messages);
       const target = targetsByName.get(name);
       if (target === undefined)
-        return messages.map(() => ({
-          kind: 'outage',
-          reason: `the queue or topic "${name}" does not exist`,
-        }));
+        return failAll(messages, `the queue or topic "${name}" does not exist`);
       if (faults?.isDown(getServiceName(name, target)))
-        return messages.map(() => ({
-          kind: 'outage',
-          reason: `the queue or topic "${name}" is unavailable`,
-        }));
-      if (scope?.isOpen() === false)
-        return messages.map(() => ({ kind: 'outage', reason: 'the invocation has ended' }));
+        return failAll(messages, `the queue or topic "${name}" is unavailable`);
+      if (scope?.isOpen() === false) return failAll(messages, 'the invocation has ended');
 
       const failsPartially =
         messages.length > 1 && faults?.trigger('failPartially', ['publish'], name);
