@@ -6,24 +6,16 @@ const bytesPerUnit = 4 * 1024;
 
 /** Wraps a store and counts what is read through it. */
 export class MeteredStore implements Store {
-  readonly #store: Store;
-  #rows = 0;
-  #units = 0;
-
-  constructor(store: Store) {
-    this.#store = store;
-  }
-
-  get rows(): number {
-    return this.#rows;
-  }
-
+  rows = 0;
   /**
    * Estimated from the sizes of the rows: one per 4 KB, or half of one on an index ("Read consistency", DynamoDB
    * developer guide).
    */
-  get units(): number {
-    return this.#units;
+  units = 0;
+  readonly #store: Store;
+
+  constructor(store: Store) {
+    this.#store = store;
   }
 
   knows(table: string): boolean {
@@ -32,7 +24,7 @@ export class MeteredStore implements Store {
 
   async read(table: string, key: PrimaryKey): Promise<Row | undefined> {
     const row = await this.#store.read(table, key);
-    if (row !== undefined) this.#rows += 1;
+    if (row !== undefined) this.rows += 1;
     this.#countUnits(row === undefined ? 0 : countRowBytes(row));
     return row;
   }
@@ -54,7 +46,7 @@ export class MeteredStore implements Store {
     try {
       for await (const row of rows) {
         // Each row is counted at once, so that the command line can show progress.
-        this.#rows += 1;
+        this.rows += 1;
         bytes += countRowBytes(row);
         yield row;
       }
@@ -64,6 +56,6 @@ export class MeteredStore implements Store {
   }
 
   #countUnits(bytes: number, isIndex = false): void {
-    this.#units += Math.max(1, Math.ceil(bytes / bytesPerUnit)) * (isIndex ? 0.5 : 1);
+    this.units += Math.max(1, Math.ceil(bytes / bytesPerUnit)) * (isIndex ? 0.5 : 1);
   }
 }
