@@ -1,7 +1,7 @@
 import { type ActionOutcome, formatCommand, type Preview } from '../action.ts';
 import { formatCount } from '../format.ts';
 import type { Source } from '../source.ts';
-import { code, listParts, say, type Text } from '../text.ts';
+import { code, listParts, say } from '../text.ts';
 import { findQueue } from './find-queue.ts';
 import type { PauseAction } from './views.ts';
 
@@ -56,20 +56,16 @@ async function planChange(source: Source, { kind, queue: name }: PauseAction) {
   const { pending, final } = mappingStates[kind];
   // Lambda rejects an update while the same change is under way.
   const updates = mappings.filter(({ state }) => state !== pending && state !== final);
-  const createOutcome = (outcome: ActionOutcome['kind'], message: Text) => ({
-    kind: outcome,
-    message,
-  });
   let obstacle: ActionOutcome | undefined;
   if (mappings.length === 0)
-    obstacle = createOutcome(
-      'refused',
-      say`No event source mapping reads ${queue.name}, so there is nothing to ${kind}. If containers read it, scale their service instead.`,
-    );
+    obstacle = {
+      kind: 'refused',
+      message: say`No event source mapping reads ${queue.name}, so there is nothing to ${kind}. If containers read it, scale their service instead.`,
+    };
   else if (updates.length === 0)
-    obstacle = createOutcome(
-      'unchanged',
-      say`There is nothing to ${kind}: that is already done or under way.`,
-    );
+    obstacle = {
+      kind: 'unchanged',
+      message: say`There is nothing to ${kind}: that is already done or under way.`,
+    };
   return { queue, waiting, updates, obstacle };
 }
