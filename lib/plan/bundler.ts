@@ -3,6 +3,7 @@ import { relative, sep } from 'node:path';
 import type { BuildFailure, BuildOptions, Metafile } from 'esbuild';
 import { fatal } from '../core/failures/failure.ts';
 import { toFields } from '../core/values/fields.ts';
+import { isInstalled } from './own-files.ts';
 
 /** The options of esbuild that decide how a project's imports are resolved and loaded. */
 export type ImportOptions = Pick<
@@ -53,18 +54,10 @@ export function createBundler(file: string, imports: ImportOptions): Bundle {
 /** @throws Failure `package-missing` */
 function loadEsbuild(file: string): typeof import('esbuild') {
   // In a monorepo, only the package of the stack may have it.
-  const require = [file, import.meta.url].map((from) => createRequire(from)).find(hasEsbuild);
-  if (require !== undefined) return require('esbuild');
+  const from = [file, import.meta.url].find((each) => isInstalled('esbuild', each));
+  if (from !== undefined) return createRequire(from)('esbuild');
   const message = `reading ${file} needs esbuild. Run: npm install --save-dev esbuild`;
   throw fatal('package-missing', message);
-}
-
-function hasEsbuild(require: NodeJS.Require): boolean {
-  try {
-    return require.resolve('esbuild') !== '';
-  } catch {
-    return false;
-  }
 }
 
 /** Formats a path for an import. It is relative, which keeps the hash of a bundle the same on every machine. */

@@ -20,10 +20,10 @@ export function listMissingClients(): readonly string[] {
     .filter((name) => !isInstalled(name));
 }
 
-/** Whether lanekeeper finds one of its optional peer dependencies. */
-export function isInstalled(name: string): boolean {
+/** Whether lanekeeper, or the file `from`, finds one of the optional peer dependencies. */
+export function isInstalled(name: string, from = import.meta.url): boolean {
   try {
-    return createRequire(import.meta.url).resolve(name) !== '';
+    return createRequire(from).resolve(name) !== '';
   } catch {
     return false;
   }
