@@ -40,21 +40,14 @@ export function checkExistingResources(
     },
     ...listPolicyRules(lanekeeper, props, plan),
   ]);
+  const given = { jobsTable, bucket, topic, eventBus };
+  const locate = (setting: keyof typeof given, arn: string | undefined, parts?: ['region']) =>
+    listLocationRules(lanekeeper, setting, { resource: given[setting], arn }, parts);
   addRules(lanekeeper, () => [
-    ...listLocationRules(lanekeeper, 'jobsTable', {
-      resource: jobsTable,
-      arn: jobsTable?.tableArn,
-    }),
-    ...listLocationRules(lanekeeper, 'topic', { resource: topic, arn: topic?.topicArn }),
-    ...listLocationRules(lanekeeper, 'bucket', { resource: bucket, arn: bucket?.bucketArn }, [
-      'region',
-    ]),
-    ...listLocationRules(
-      lanekeeper,
-      'eventBus',
-      { resource: eventBus, arn: eventBus?.eventBusArn },
-      ['region'],
-    ),
+    ...locate('jobsTable', jobsTable?.tableArn),
+    ...locate('topic', topic?.topicArn),
+    ...locate('bucket', bucket?.bucketArn, ['region']),
+    ...locate('eventBus', eventBus?.eventBusArn, ['region']),
     ...listKeyRules(lanekeeper, props),
     ...listJobsTableRules(jobsTable),
     ...listBucketRules(bucket?.node.defaultChild),
