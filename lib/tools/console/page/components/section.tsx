@@ -5,6 +5,7 @@ import type { Section } from '../../../operations/section.ts';
 import { formatSectionCount } from '../format.ts';
 import { Banner } from './banner.tsx';
 import type { Tone } from './looks.ts';
+import type { Column } from './table.tsx';
 
 interface ListProps<Item> {
   readonly section: Section<readonly Item[]>;
@@ -55,7 +56,7 @@ export function UnreadableJobs({ jobs }: { jobs: readonly UnreadableJob[] }) {
 }
 
 /** Any number but 0 gets the `tone`. The value `null` means that there is nothing to count. */
-export function Count({ section, tone }: { section: Section<number | null>; tone?: Tone }) {
+function Count({ section, tone }: { section: Section<number | null>; tone: Tone | undefined }) {
   if (section.kind === 'failed')
     return (
       <span class="amber" title={section.reason}>
@@ -65,4 +66,13 @@ export function Count({ section, tone }: { section: Section<number | null>; tone
   if (!section.value) return <span class="grey">{section.value ?? '–'}</span>;
   const text = formatSectionCount(section.value, section.kind);
   return tone ? <b class={tone}>{text}</b> : <span>{text}</span>;
+}
+
+/** A column of a table that shows a {@link Count} for each row. */
+export function createCountColumn<Row>(
+  title: string,
+  getCount: (row: Row) => Section<number | null>,
+  tone?: Tone,
+): Column<Row> {
+  return { title, class: 'number', render: (row) => <Count section={getCount(row)} tone={tone} /> };
 }

@@ -4,7 +4,7 @@ import type { QueueTotals } from '../../../operations/queues/views.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { NameLink } from '../components/job-link.tsx';
-import { Count } from '../components/section.tsx';
+import { createCountColumn } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
@@ -50,36 +50,20 @@ export function OverviewPage() {
 
 const jobColumns: readonly Column<JobTotals>[] = [
   { title: 'Name', render: ({ name }) => <NameLink to={{ kind: 'jobs', name }} text={name} /> },
-  { title: 'Active', class: 'number', render: (job) => <Count section={job.active} /> },
-  {
-    title: 'Retrying',
-    class: 'number',
-    render: (job) => <Count section={job.retrying} tone="amber" />,
-  },
-  { title: 'Waiting', class: 'number', render: (job) => <Count section={job.waiting} /> },
+  createCountColumn('Active', (job) => job.active),
+  createCountColumn('Retrying', (job) => job.retrying, 'amber'),
+  createCountColumn('Waiting', (job) => job.waiting),
   {
     title: 'Longest wait',
     class: 'number wide',
     render: ({ waitingSince: time }) => (time === undefined ? '–' : <Time time={time} as="age" />),
   },
-  {
-    title: 'Failed unexpectedly',
-    class: 'number',
-    render: (job) => <Count section={job.failed} tone="red" />,
-  },
+  createCountColumn('Failed unexpectedly', (job) => job.failed, 'red'),
 ];
 
 const queueColumns: readonly Column<QueueTotals>[] = [
   { title: 'Name', render: ({ name }) => <NameLink to={{ kind: 'queue', name }} text={name} /> },
-  { title: 'Messages', class: 'number', render: (queue) => <Count section={queue.messages} /> },
-  {
-    title: 'Failing',
-    class: 'number',
-    render: (queue) => <Count section={queue.failing} tone="red" />,
-  },
-  {
-    title: 'Dead letters',
-    class: 'number',
-    render: (queue) => <Count section={queue.deadLetters} tone="red" />,
-  },
+  createCountColumn('Messages', (queue) => queue.messages),
+  createCountColumn('Failing', (queue) => queue.failing, 'red'),
+  createCountColumn('Dead letters', (queue) => queue.deadLetters, 'red'),
 ];

@@ -2,7 +2,7 @@ import type { QueueView } from '../../../operations/queues/views.ts';
 import { mapSection } from '../../../operations/section.ts';
 import { api, readBody } from '../api.ts';
 import { NameLink } from '../components/job-link.tsx';
-import { Count, Unreadable } from '../components/section.tsx';
+import { createCountColumn, Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
@@ -29,21 +29,14 @@ const columns: readonly Column<QueueView>[] = [
     ),
   },
   { title: 'Carries', class: 'wide', render: ({ kind }) => contents[kind] },
+  createCountColumn('Waiting', ({ messages }) => mapSection(messages, ({ waiting }) => waiting)),
   {
-    title: 'Waiting',
-    class: 'number',
-    render: ({ messages }) => <Count section={mapSection(messages, ({ waiting }) => waiting)} />,
-  },
-  {
-    title: 'In flight',
+    ...createCountColumn('In flight', ({ messages }) =>
+      mapSection(messages, ({ inFlight }) => inFlight),
+    ),
     class: 'number wide',
-    render: ({ messages }) => <Count section={mapSection(messages, ({ inFlight }) => inFlight)} />,
   },
-  {
-    title: 'Dead letters',
-    class: 'number',
-    render: ({ deadLetters }) => <Count section={deadLetters} tone="red" />,
-  },
+  createCountColumn('Dead letters', ({ deadLetters }) => deadLetters, 'red'),
 ];
 
 export function QueuesPage() {
