@@ -4,9 +4,10 @@ import { createReceiverClient, openReceiver } from '../../../aws/sqs/receiver.ts
 import { systemClock } from '../../../core/invocation/system-clock.ts';
 import type { Backend } from '../../../core/ports/backend.ts';
 import type { QueueAdmin } from '../../../core/ports/queue-admin.ts';
-import { environmentVariables, tables, targets } from '../../../core/resources/resources.ts';
+import { tables, targets } from '../../../core/resources/resources.ts';
 import { needsRelay } from '../../../jobs/outbox/relay.ts';
 import { formatCatalogJobs } from '../../../plan/deployed-catalog.ts';
+import { formatEnvironment } from '../../../plan/environment.ts';
 import type { Topology } from '../../../plan/topology.ts';
 import { SqsQueueAdmin } from '../../operations/aws/queue-admin.ts';
 import type { DevEvent } from '../events.ts';
@@ -49,11 +50,7 @@ async function deploy(
     resources,
     environment: {
       AWS_ENDPOINT_URL: endpoint,
-      [environmentVariables.tables]: JSON.stringify(names.tables),
-      [environmentVariables.bucket]: names.bucket,
-      [environmentVariables.targets]: JSON.stringify(names.targets),
-      [environmentVariables.jobs]: JSON.stringify(jobs),
-      [environmentVariables.catalog]: formatCatalogJobs(plan.catalog),
+      ...formatEnvironment({ ...names, jobs, catalog: formatCatalogJobs(plan.catalog) }),
     },
     backend,
     queues: admin,
