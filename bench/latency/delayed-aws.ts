@@ -64,11 +64,8 @@ export class DelayedAws {
     const relay = relayHandler(backend);
     const poller = pollStream({
       source: new DelayedStream(this.endpoint, table),
-      name: 'relay',
       invoke: (event) => relay(event, createContext()),
-      clock: backend.clock,
       signal: this.#stop.signal,
-      filter: ({ dynamodb }) => dynamodb?.NewImage?.['needsRelay']?.BOOL === true,
       emit: (event) => 'reason' in event && console.error(event.reason),
     });
     this.#tasks.push(poller);

@@ -1,11 +1,9 @@
 import { formatDeployedJobs } from '../../../aws/deployed-jobs.ts';
 import { onAws } from '../../../aws/on-aws.ts';
 import { createReceiverClient, openReceiver } from '../../../aws/sqs/receiver.ts';
-import { systemClock } from '../../../core/invocation/system-clock.ts';
 import type { Backend } from '../../../core/ports/backend.ts';
 import type { QueueAdmin } from '../../../core/ports/queue-admin.ts';
 import { tables, targets } from '../../../core/resources/resources.ts';
-import { needsRelay } from '../../../jobs/outbox/relay.ts';
 import { formatCatalogJobs } from '../../../plan/deployed-catalog.ts';
 import { formatEnvironment } from '../../../plan/environment.ts';
 import type { Topology } from '../../../plan/topology.ts';
@@ -56,13 +54,7 @@ async function deploy(
     queues: admin,
     readStream(reader) {
       const source = new StreamSource(endpoint, names.tables[tables.jobs] ?? '');
-      return pollStream({
-        ...reader,
-        name: 'relay',
-        source,
-        filter: needsRelay,
-        clock: systemClock,
-      });
+      return pollStream({ ...reader, source });
     },
     openWakeUps: () =>
       openReceiver(createReceiverClient({ endpoint }), queues[targets.wakeUps]?.url ?? ''),

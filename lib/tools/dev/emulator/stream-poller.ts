@@ -1,17 +1,12 @@
-import type { DynamoDBRecord } from 'aws-lambda';
-import type { Clock } from '../../../core/ports/clock.ts';
+import { systemClock } from '../../../core/invocation/system-clock.ts';
 import { milliseconds, seconds } from '../../../core/time.ts';
+import { needsRelay } from '../../../jobs/outbox/relay.ts';
 import { formatError } from '../../operations/format.ts';
 import type { StreamReader } from '../services.ts';
 import type { StreamSource } from './stream-source.ts';
 
 interface StreamPoller extends StreamReader {
   readonly source: StreamSource;
-  /** The function's name. */
-  readonly name: string;
-  readonly clock: Clock;
-  /** Only matching records reach the function. */
-  readonly filter: (record: DynamoDBRecord) => boolean;
 }
 
 const pollInterval = milliseconds(250);
@@ -24,10 +19,10 @@ const shardDiscoveryInterval = seconds(5);
  * shard that can't be read begins again at its oldest record.
  */
 export async function pollStream(poller: StreamPoller): Promise<void> {
-  const { source, name, clock, signal, emit } = poller;
+  const { source, signal, emit } = poller;
   const readers = new Map<string, Promise<void>>();
   function report(error: unknown): void {
-    if (!signal.aborted) emit({ kind: 'source-failed', name, reason: formatError(error) });
+    if (!signal.aborted) emit({ kind: 'source-failed', name: 'relay', reason: formatError(error) });
   }
   async function startReader(shard: string): Promise<void> {
     await readShard(poller, shard).catch((error: unknown) => {
@@ -38,23 +33,23 @@ export async function pollStream(poller: StreamPoller): Promise<void> {
   while (!signal.aborted) {
     const shards = (await source.listShards().catch(report)) ?? [];
     for (const shard of shards) if (!readers.has(shard)) readers.set(shard, startReader(shard));
-    await clock.sleep(shardDiscoveryInterval, signal);
+    await systemClock.sleep(shardDiscoveryInterval, signal);
   }
   await Promise.all(readers.values());
   source.close();
 }
 
 async function readShard(poller: StreamPoller, shard: string): Promise<void> {
-  const { source, name, filter, clock, signal, invoke, emit } = poller;
+  const { source, signal, invoke, emit } = poller;
   let iterator = await source.getIterator(shard);
   while (iterator !== undefined && !signal.aborted) {
     const { records, next } = await source.read(iterator);
-    const Records = records.filter(filter);
+    const Records = records.filter(needsRelay);
     if (Records.length > 0)
       await invoke({ Records }).catch((error: unknown) =>
-        emit({ kind: 'invocation-failed', name, reason: formatError(error) }),
+        emit({ kind: 'invocation-failed', name: 'relay', reason: formatError(error) }),
       );
-    if (records.length === 0) await clock.sleep(pollInterval, signal);
+    if (records.length === 0) await systemClock.sleep(pollInterval, signal);
     iterator = next;
   }
 }
