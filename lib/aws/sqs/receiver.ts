@@ -1,5 +1,4 @@
 import {
-  type BatchResultErrorEntry,
   ChangeMessageVisibilityBatchCommand,
   DeleteMessageBatchCommand,
   type Message,
@@ -34,7 +33,7 @@ import {
   readMaxReceiveCount,
   readQueueAttributes,
 } from './queues.ts';
-import { toVisibilityEntries } from './sqs-client.ts';
+import { findResult, toVisibilityEntries } from './sqs-client.ts';
 
 type ReceiverClock = Pick<Clock, 'now' | 'sleep'>;
 
@@ -163,16 +162,6 @@ function explainReceiverError(action: string, url: string): (cause: unknown) => 
       );
     throw cause;
   };
-}
-
-interface BatchResponse {
-  readonly Successful: readonly { readonly Id: string | undefined }[] | undefined;
-  readonly Failed: readonly BatchResultErrorEntry[] | undefined;
-}
-
-function findResult({ Successful = [], Failed = [] }: BatchResponse, id: string): EntryResult {
-  if (Successful.some(({ Id }) => Id === id)) return 'done';
-  return Failed.some(({ Id, SenderFault }) => Id === id && SenderFault) ? 'lost' : 'outage';
 }
 
 export function toSqsRecord(message: Message, queueArn: string): SQSRecord {

@@ -2,6 +2,7 @@
 // SDK. queues.ts has the requests of the command line and the doctor.
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
+import type { EntryResult } from '../../core/ports/receiver.ts';
 import type { Visibility, VisibilityChange } from '../../core/ports/visibility.ts';
 import { emulatorAccount } from '../../core/resources/resources.ts';
 import { type Duration, seconds, toSeconds } from '../../core/time.ts';
@@ -71,14 +72,18 @@ export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
       const QueueUrl = await resolveUrl(queueArn);
       const Entries = toVisibilityEntries(QueueUrl, changes);
       const command = new sdk.ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries });
-      const { Successful = [], Failed = [] } = await client.send(command);
-      return Entries.map(({ Id }) => {
-        if (Successful.some((entry) => entry.Id === Id)) return 'hidden';
-        // SQS reports a receipt handle that is no longer valid as the sender's fault.
-        return Failed.some((entry) => entry.Id === Id && entry.SenderFault) ? 'lost' : 'outage';
-      });
+      const response = await client.send(command);
+      const results = Entries.map(({ Id }) => findResult(response, Id));
+      return results.map((result) => (result === 'done' ? 'hidden' : result));
     },
   };
+}
+
+export function findResult(response: SqsSdk.DeleteMessageBatchResult, id: string): EntryResult {
+  const { Successful = [], Failed = [] } = response;
+  if (Successful.some(({ Id }) => Id === id)) return 'done';
+  // SQS reports a receipt handle that is no longer valid as the sender's fault.
+  return Failed.some(({ Id, SenderFault }) => Id === id && SenderFault) ? 'lost' : 'outage';
 }
 
 /**
