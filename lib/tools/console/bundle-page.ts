@@ -3,18 +3,13 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Metafile } from 'esbuild';
 
-interface BundledFile {
-  readonly name: string;
-  readonly contents: Uint8Array;
-}
-
 const pageFolder = fileURLToPath(new URL('./page/', import.meta.url));
 
 /**
  * Bundles the page with its libraries and its font. This needs the development dependencies, so only the repository can
  * do it.
  */
-export async function bundlePage(): Promise<readonly BundledFile[]> {
+export async function bundlePage() {
   const { outputFiles, metafile } = await build({
     absWorkingDir: pageFolder,
     entryPoints: ['main.tsx', 'main.css', 'index.html', 'logo.svg'],

@@ -1,13 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { getMimeType } from 'hono/utils/mime';
 
-interface PageFile {
-  readonly contentType: string;
-  readonly body: Uint8Array<ArrayBuffer>;
-}
-
 /** Returns the files of the page by name. The package contains them, and in the repository they are bundled first. */
-export async function loadPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
+export async function loadPageFiles() {
   const isSource = import.meta.url.endsWith('.ts');
   const files = isSource
     ? await (await import('./bundle-page.ts')).bundlePage()

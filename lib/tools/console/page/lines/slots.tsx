@@ -3,16 +3,12 @@ import type { LimitLine, LimitView } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { formatSectionCount } from '../format.ts';
 
-interface SlotsProps {
-  readonly limit: LimitView;
-  readonly line: LimitLine;
-}
-
 /** With more slots than this, the gaps between them would hide them. */
 const maxSegments = 40;
 
 /** Draws how many slots of one key of a limit are taken. */
-export function Slots({ limit: { name, concurrency }, line }: SlotsProps) {
+export function Slots({ limit, line }: { limit: LimitView; line: LimitLine }) {
+  const { name, concurrency } = limit;
   const { key, used } = line;
   const style = {
     '--used': used / concurrency,

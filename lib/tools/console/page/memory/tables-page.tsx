@@ -1,4 +1,5 @@
 import { formatNumber } from '../../../operations/format.ts';
+import type { listTableRows } from '../../memory.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Table } from '../components/table.tsx';
@@ -24,14 +25,7 @@ export function TablesPage() {
   );
 }
 
-interface RowsProps {
-  readonly name: string;
-  readonly count: number;
-  readonly columns: readonly string[];
-  readonly rows: readonly (readonly string[])[];
-}
-
-function Rows({ name, count, columns, rows }: RowsProps) {
+function Rows({ name, count, columns, rows }: ReturnType<typeof listTableRows>[number]) {
   const shown = rows.length < count ? `the first ${rows.length} of ` : '';
   return (
     <Card title={name} note={`${shown}${formatNumber(count)} ${count === 1 ? 'row' : 'rows'}`}>
