@@ -1,14 +1,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { Manifest } from '../../lib/plan/manifest.ts';
+import type { createManifest } from '../../lib/plan/manifest.ts';
 import { runCli } from '../support/cli.ts';
 import { copyShop } from './support/shop-project.ts';
 
 async function build(cwd: string) {
   expect(await runCli(['build'], { cwd })).toMatchObject({ code: 0, stderr: '' });
   const read = (path: string) => readFileSync(join(cwd, '.lanekeeper/build', path), 'utf8');
-  const manifest: Manifest = JSON.parse(read('manifest.json'));
+  const manifest: ReturnType<typeof createManifest> = JSON.parse(read('manifest.json'));
   /** The source map names the files that have left code in the bundle. */
   const listSources = (id: string): string[] => JSON.parse(read(`${id}/index.mjs.map`)).sources;
   return { manifest, listSources, readCode: (id: string) => read(`${id}/index.mjs`) };

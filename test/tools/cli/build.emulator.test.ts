@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Manifest } from '../../../lib/plan/manifest.ts';
+import type { createManifest } from '../../../lib/plan/manifest.ts';
 import { copySample } from '../../project/terraform/project.ts';
 import { runCli } from '../../support/cli.ts';
 
@@ -22,7 +22,12 @@ function createProject(settings?: string) {
   }
   const folder = join(cwd, '.lanekeeper/build');
   const read = (path: string) => readFileSync(join(folder, path), 'utf8');
-  return { cwd, folder, read, readManifest: (): Manifest => JSON.parse(read('manifest.json')) };
+  return {
+    cwd,
+    folder,
+    read,
+    readManifest: (): ReturnType<typeof createManifest> => JSON.parse(read('manifest.json')),
+  };
 }
 
 describe('lanekeeper build', () => {
