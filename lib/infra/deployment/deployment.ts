@@ -76,7 +76,7 @@ export class Deployment {
     this.bucket =
       (props.bucket as s3.IBucket | undefined) ?? createResultBucket(scope, 'Results', props);
     const hasEvents = plan.topics.includes(targets.events);
-    this.topic = hasEvents ? provideTopic(scope, props) : undefined;
+    this.topic = hasEvents ? (props.topic ?? createFifoTopic(scope, 'Events', props)) : undefined;
 
     const withStorage = (planned: PlannedFunction) => ({
       ...props,
@@ -194,10 +194,6 @@ export class Deployment {
 
 function provideJobsTable(scope: Construct, props: LanekeeperProps): dynamodb.ITable {
   return (props.jobsTable ?? createJobsTable(scope, props)) as dynamodb.ITable;
-}
-
-function provideTopic(scope: Construct, props: LanekeeperProps): LanekeeperProps['topic'] {
-  return props.topic ?? createFifoTopic(scope, 'Events', props);
 }
 
 function isOnJobsTable({ resources }: Statement): boolean {
