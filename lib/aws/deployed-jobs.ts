@@ -29,9 +29,7 @@ export function formatDeployedJobs(jobs: DeployedJobs): NameMap {
 
 /** @throws Failure `setting-malformed` */
 export function parseDeployedJobs(entries: NameMap): DeployedJobs {
-  return Object.fromEntries(
-    Object.entries(entries).map(([name, text]) => [name, parseDeployedJob(name, text)]),
-  );
+  return mapValues(entries, (text, name) => parseDeployedJob(name, text));
 }
 
 type Fields = Readonly<Record<string, string | undefined>>;

@@ -1,7 +1,7 @@
 import type { Key, Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import { countJsonBytes, type Json } from '../../core/values/json.ts';
+import { countJsonBytes, type Json, mapValues } from '../../core/values/json.ts';
 import { jobSizes } from '../constants.ts';
 import { rowIsAbsent, unchangedConditions } from '../fencing.ts';
 import type { EntryKey } from '../row/entry-keys.ts';
@@ -153,11 +153,7 @@ export function hasSpaceForEvent({ events }: JobRow): boolean {
 }
 
 function addCounters(job: JobState, amounts: Readonly<Record<string, number>>) {
-  const sum = ([field, amount]: [string, number]) => [
-    field,
-    (Reflect.get(job, field) ?? 0) + amount,
-  ];
-  return Object.fromEntries(Object.entries(amounts).map(sum));
+  return mapValues(amounts, (amount, field) => (Reflect.get(job, field) ?? 0) + amount);
 }
 
 /** The event's sequence number is fixed here, so its id is the same however often it is published. */
