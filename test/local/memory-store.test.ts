@@ -43,7 +43,7 @@ describe('a store in memory', () => {
 
     await expect(store.commit(writes)).rejects.toMatchObject({ code: 'commit-too-large' });
 
-    expect(store.all('own')).toEqual([]);
+    expect(store.rawRows('own')).toEqual([]);
     expect((await store.commit(writes.slice(1))).kind).toBe('committed');
   });
 
@@ -86,7 +86,7 @@ describe('a store in memory', () => {
     const commit = store.commit([put({}, { pk: 'c', sk: 'd' }), update]);
 
     await expect(commit).rejects.toMatchObject({ code: 'write-invalid', action: 'give-up' });
-    expect(store.all('own')).toEqual([{ pk: 'a', sk: 'b', text: 'x', none: null }]);
+    expect(store.rawRows('own')).toEqual([{ pk: 'a', sk: 'b', text: 'x', none: null }]);
   });
 
   it('reports a failed condition before an invalid update', async () => {
@@ -110,10 +110,11 @@ describe('a store in memory', () => {
     const store = new MemoryStore({ own: {} });
     await store.commit([put({ list: [1] })]);
 
-    for (const row of [store.peek('own', { pk: 'a', sk: 'b' }) ?? {}, ...store.all('own')])
-      (row['list'] as unknown[]).push(2);
+    const rows = [store.peek('own', { pk: 'a', sk: 'b' }) ?? {}];
+    for await (const row of store.scan('own')) rows.push(row);
+    for (const row of rows) (row['list'] as unknown[]).push(2);
 
-    expect(store.all('own')).toMatchObject([{ list: [1] }]);
+    expect(store.rawRows('own')).toMatchObject([{ list: [1] }]);
   });
 
   it('keeps expired rows until they are deleted, and reads the TTL as seconds', async () => {
@@ -126,12 +127,12 @@ describe('a store in memory', () => {
       expiring('text', '1'),
       { ...expiring('elsewhere', 1), table: 'other' },
     ]);
-    expect(store.all('own')).toHaveLength(4);
+    expect(store.rawRows('own')).toHaveLength(4);
 
     store.deleteExpired(1_790_000_000);
 
-    expect(store.all('own').map(({ sk }) => sk)).toEqual(['later', 'milliseconds', 'text']);
-    expect(store.all('other')).toHaveLength(1);
+    expect(store.rawRows('own').map(({ sk }) => sk)).toEqual(['later', 'milliseconds', 'text']);
+    expect(store.rawRows('other')).toHaveLength(1);
   });
 
   it('knows the first row of each partition of an index', async () => {

@@ -44,7 +44,7 @@ function setUp(seed = 1) {
     const getLatency = () => (latency === undefined ? undefined : milliseconds(latency));
     return createSandboxBackend(recorded, { ...context, latency: getLatency }).store;
   };
-  const listVisible = () => store.all('jobs').map(({ sk }) => String(sk));
+  const listVisible = () => store.rawRows('jobs').map(({ sk }) => String(sk));
   /** Resolves with how a commit ended, and when. */
   const commit = (...writes: StoreWrite[]) =>
     startWorker()

@@ -81,9 +81,9 @@ describe('a table with its own keys', () => {
     await deliverEvents(backend, handler, getEnvelopes(createCopyJobRow('a', { events: 1 })));
     const expiresAt = backend.clock.now() / 1_000 + 36 * 86_400;
 
-    expect(backend.store.all('shop')).toMatchObject([{ _removed: true, expiresAt }]);
+    expect(backend.store.rawRows('shop')).toMatchObject([{ _removed: true, expiresAt }]);
     backend.store.deleteExpired(expiresAt);
-    expect(backend.store.all('shop')).toEqual([]);
+    expect(backend.store.rawRows('shop')).toEqual([]);
   });
 
   it("refuses a projection's row that no read could parse", async () => {
@@ -108,7 +108,7 @@ describe('a table with its own keys', () => {
     await deliverEvents(backend, handler, getEnvelopes(createCopyJobRow('a', { events: 1 })));
 
     expect(getDeadLetterCodes(backend)).toEqual(['item-invalid']);
-    expect(backend.store.all('plain')).toEqual([]);
+    expect(backend.store.rawRows('plain')).toEqual([]);
   });
 
   it("has cursors that the console can tell from the user's rows", () => {

@@ -163,7 +163,7 @@ describe('done with writes', () => {
 
     await deliverEach(backend, [sqsRecord('A1')]);
 
-    expect(backend.store.all('messages')).toEqual([]);
+    expect(backend.store.rawRows('messages')).toEqual([]);
   });
 });
 
@@ -228,7 +228,7 @@ describe('an inbox', () => {
 
     expect(runs).toEqual([]);
     expect(failed).toEqual([['A1'], ['B1']]);
-    expect(backend.store.all('messages').filter(({ sk }) => sk === 'inbox')).toEqual([]);
+    expect(backend.store.rawRows('messages').filter(({ sk }) => sk === 'inbox')).toEqual([]);
   });
 
   it('lets another queue process a message with the same id', async () => {

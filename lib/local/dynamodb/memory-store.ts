@@ -142,11 +142,6 @@ export class MemoryStore implements Store {
     return row && copyRow(row);
   }
 
-  /** Returns copies of all rows of a table. */
-  all(table: string): readonly Row[] {
-    return this.rawRows(table).map(copyRow);
-  }
-
   /** Returns the stored row without copying it. The caller must not change it. */
   rawRow(table: string, key: PrimaryKey): Row | undefined {
     return this.#getTable(table).rows.get(serializeKey(key))?.row;

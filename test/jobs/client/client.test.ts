@@ -92,7 +92,7 @@ describe('submitting a job', () => {
     const submitting = createJobs(backend).submit(job, { key: 'a', input });
 
     await expect(submitting).rejects.toBe(broken);
-    expect(backend.store.all('jobs')).toEqual([]);
+    expect(backend.store.rawRows('jobs')).toEqual([]);
   });
 
   it('creates one job for fifty concurrent callers', async () => {
@@ -129,12 +129,12 @@ describe('submitting a job', () => {
     const backend = createTestBackend();
     const jobs = createJobs(backend);
     await jobs.submit(exportJob, { key: 'a', input });
-    const before = backend.store.all('jobs');
+    const before = backend.store.rawRows('jobs');
 
     const submitted = jobs.submit(exportJob, request);
 
     await expect(submitted).rejects.toMatchObject({ code, action: 'give-up' });
-    expect(backend.store.all('jobs')).toEqual(before);
+    expect(backend.store.rawRows('jobs')).toEqual(before);
   });
 
   it.each([
@@ -153,7 +153,7 @@ describe('submitting a job', () => {
     const submitted = createJobs(backend).submit(job, { key: 'a', input: {} });
 
     await expect(submitted).rejects.toMatchObject({ code: 'group-id-invalid' });
-    expect(backend.store.all('jobs')).toEqual([]);
+    expect(backend.store.rawRows('jobs')).toEqual([]);
   });
 
   it('refuses an input that can’t be converted to JSON', async () => {

@@ -17,7 +17,7 @@ async function submitTwoJobs() {
   const backend = createTestBackend();
   for (const key of ['a', 'b'])
     await createJobs(backend).submit(grouped, { key, input: { secret: 'a person’s input' } });
-  const lineRows = backend.store.all('jobs').filter((row) => !isJobRow(row));
+  const lineRows = backend.store.rawRows('jobs').filter((row) => !isJobRow(row));
   expect(lineRows).toHaveLength(3);
   return { backend, lineRows };
 }

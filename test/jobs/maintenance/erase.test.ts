@@ -89,7 +89,7 @@ describe('erasing a job', () => {
     expect(erased).toEqual({ kind: 'changed', objects: 3, left: 0, rows: end === 'fails' ? 1 : 0 });
     expect(await listKeys(backend.bucket, '')).toEqual([]);
     for (const table of ['jobs', 'messages'])
-      expect(JSON.stringify(backend.store.all(table))).not.toContain('person');
+      expect(JSON.stringify(backend.store.rawRows(table))).not.toContain('person');
     expect(backend.job('two', 'a')).toMatchObject({
       id,
       name: 'two',

@@ -331,7 +331,7 @@ describe('an expired job', () => {
     await sweep();
 
     expect(await deliverLastCommand(backend, report)).toEqual({ batchItemFailures: [] });
-    expect(backend.store.all('jobs')).toEqual([]);
+    expect(backend.store.rawRows('jobs')).toEqual([]);
     expect(backend.kinds()).toContain('job-message-ignored');
   });
 });

@@ -73,7 +73,7 @@ describe('an event that its target rejects', () => {
     backend.store.deleteExpired((backend.clock.now() + days(31)) / 1_000);
 
     expect(report).toMatchObject({ events: 1 });
-    expect(backend.store.all('jobs')).toMatchObject([{ key: 'a' }]);
+    expect(backend.store.rawRows('jobs')).toMatchObject([{ key: 'a' }]);
   });
 });
 

@@ -46,7 +46,7 @@ describe('the index of errors', () => {
     });
     const started = startLocalSource({ jobs: [sync] });
     await using local = started.local;
-    const listEntries = () => started.store.all('jobs').filter(({ errorKey }) => errorKey);
+    const listEntries = () => started.store.rawRows('jobs').filter(({ errorKey }) => errorKey);
     async function continueWith(next: typeof state) {
       state = next;
       await local.clock.advance(hours(1));

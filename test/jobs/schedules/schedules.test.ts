@@ -40,7 +40,7 @@ function runSchedules(backend: TestBackend, time: string, overrides: Overrides =
 /** Returns the time of day in the key of each job. */
 const listTicks = ({ store }: TestBackend) =>
   store
-    .all('jobs')
+    .rawRows('jobs')
     .filter(({ sk }) => sk === 'job')
     .map(({ key }) => String(key).slice(18, 23));
 

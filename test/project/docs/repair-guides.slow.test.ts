@@ -105,7 +105,7 @@ describe('"Restore from a backup"', () => {
       await using local = started.local;
       const { store } = started.parts;
       const copyRows = (table: string) =>
-        store.all(table).map(({ pk, sk, ...fields }) => ({
+        store.rawRows(table).map(({ pk, sk, ...fields }) => ({
           table,
           key: { pk: String(pk), sk: String(sk) },
           when: [],

@@ -87,7 +87,7 @@ export class Stage {
 
   /** Returns the rows whose partition key begins with this prefix. */
   rows(prefix: string) {
-    return this.#base.store.all(tables.jobs).filter(({ pk }) => String(pk).startsWith(prefix));
+    return this.#base.store.rawRows(tables.jobs).filter(({ pk }) => String(pk).startsWith(prefix));
   }
 
   /** Gives the relay a stream record for the job's last change. */

@@ -265,7 +265,7 @@ describe('a delta projection', () => {
     await deliverEvents(backend, handler, [first]);
 
     expect(getDeadLetterCodes(backend)).toEqual(['projection-change-invalid']);
-    expect(backend.store.all('own')).toEqual([]);
+    expect(backend.store.rawRows('own')).toEqual([]);
   });
 });
 
@@ -309,7 +309,7 @@ describe('a gap', () => {
 
     expect(new Set(getFailureCodes(backend))).toEqual(new Set(['gap-unfillable']));
     expect(backend.sent).toEqual([]);
-    expect(backend.store.all(tables.messages)).toMatchObject([{ failures: 0 }]);
+    expect(backend.store.rawRows(tables.messages)).toMatchObject([{ failures: 0 }]);
     expect(readSum(backend)).toBe(0);
     expect(new Set(backend.hidden.map(({ timeout }) => timeout))).toEqual(new Set([15 * 60_000]));
 

@@ -22,7 +22,7 @@ async function forwardEvent(results: SendResult[] = [], attributes: object = {})
     body,
     failedIds: batchItemFailures.map(({ itemIdentifier }) => itemIdentifier),
     sent: backend.sent.map(({ target, entry }) => [target, entry.body]),
-    counted: backend.store.all('messages').length,
+    counted: backend.store.rawRows('messages').length,
     kinds: backend.kinds(),
   };
 }

@@ -46,7 +46,7 @@ function createCounter(backend: TestBackend) {
 const readCount = (backend: TestBackend) =>
   backend.store.peek('own', { pk: 'sum', sk: 'row' })?.['count'];
 const readInbox = (backend: TestBackend) =>
-  backend.store.all(tables.messages).filter(({ sk }) => sk === 'inbox');
+  backend.store.rawRows(tables.messages).filter(({ sk }) => sk === 'inbox');
 const getSkippedEvents = (backend: TestBackend) =>
   backend.telemetry.flatMap((event) => ('consumer' in event ? [[event.kind, event.event]] : []));
 
@@ -282,7 +282,7 @@ describe('a consumer with projections', () => {
 
     await deliverEvents(backend, handler, [first, first]);
 
-    const keys = backend.store.all('own').map(({ pk }) => String(pk).split(/[#-]/)[0]);
+    const keys = backend.store.rawRows('own').map(({ pk }) => String(pk).split(/[#-]/)[0]);
     expect(new Set(keys)).toEqual(new Set(['copy', 'cursor', 'sum']));
     expect(getSkippedEvents(backend)).toEqual([
       ['event-duplicate', first.id],

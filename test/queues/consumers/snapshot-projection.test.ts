@@ -118,7 +118,7 @@ describe('a snapshot projection', () => {
         [first],
       ),
     ).toEqual([true]);
-    expect(backend.store.all('own')).toEqual([]);
+    expect(backend.store.rawRows('own')).toEqual([]);
   });
 
   it.each([
@@ -183,7 +183,7 @@ describe('a snapshot projection', () => {
     );
 
     expect(getDeadLetterCodes(backend)).toEqual(['projection-change-invalid']);
-    expect(backend.store.all('own')).toEqual([]);
+    expect(backend.store.rawRows('own')).toEqual([]);
   });
 
   it.each([

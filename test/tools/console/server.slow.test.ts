@@ -121,7 +121,7 @@ describe('the console server', () => {
     const form = await post('actions/job', body, { 'content-type': 'text/plain' });
 
     expect([get.status, otherOrigin.status, form.status]).toEqual([404, 403, 415]);
-    expect(store.all('jobs')).toEqual([]);
+    expect(store.rawRows('jobs')).toEqual([]);
   });
 
   it.each([
@@ -146,7 +146,7 @@ describe('the console server', () => {
     );
 
     expect(await response.json()).toHaveProperty('error');
-    expect(store.all('jobs')).toEqual([]);
+    expect(store.rawRows('jobs')).toEqual([]);
   });
 });
 

@@ -23,7 +23,7 @@ describe('an event that its target does not accept', () => {
 
     expect([await resend(), await resend()]).toEqual(['done', 'unchanged']);
     expect(local.events(report)).toHaveLength(1);
-    expect(JSON.stringify(shop.parts.store.all('jobs'))).not.toContain('unavailable');
+    expect(JSON.stringify(shop.parts.store.rawRows('jobs'))).not.toContain('unavailable');
     expect(await checkEvents(source)).toEqual([]);
   });
 });

@@ -49,7 +49,7 @@ async function startWebhooks({
       for (const each of dev.memory.listQueues())
         for (const { id } of each.messages()) each.remove(id);
     },
-    countRows: () => store.all('messages').length,
+    countRows: () => store.rawRows('messages').length,
     list: async () =>
       listItems(await readFailingMessages(source, await findQueue(source, 'webhooks'))),
     async act(kind: 'retry-message' | 'skip-message', messageId?: string) {

@@ -173,7 +173,7 @@ describe('a failing message', () => {
 
     await send('scans');
 
-    const [row] = store.all('messages');
+    const [row] = store.rawRows('messages');
     expect(row).toMatchObject({ failures: 1 });
     expect(Buffer.byteLength(JSON.stringify(row))).toBeLessThan(8_192);
   });
