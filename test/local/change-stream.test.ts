@@ -11,11 +11,17 @@ import { advanceClock } from './clocks.ts';
 function createTable(shardCount = 2) {
   const clock = new VirtualClock(testTime(0));
   const stream = new ChangeStream('jobs', clock, shardCount);
-  const store = new MemoryStore({ jobs: { stream, ttl: 'ttl' } });
+  let current: ChangeStream | undefined = stream;
+  const store = new MemoryStore({
+    jobs: { stream: { append: (change) => current?.append(change) }, ttl: 'ttl' },
+  });
   return {
     clock,
     stream,
     store,
+    replaceStream(next: ChangeStream | undefined) {
+      current = next;
+    },
     put: (pk: string, n: number) =>
       store.commit([
         { kind: 'put', table: 'jobs', key: { pk, sk: 'row' }, fields: { n }, when: [] },
@@ -105,14 +111,14 @@ describe('a change stream', () => {
   });
 
   it('gets a new ARN and misses the changes in between when it is disabled and enabled again', async () => {
-    const { clock, stream, store, put } = createTable(1);
+    const { clock, stream, replaceStream, put } = createTable(1);
     await put('a', 1);
 
-    store.replaceStream('jobs', undefined);
+    replaceStream(undefined);
     await put('a', 2);
     await advanceClock(clock, days(0.5));
     const next = new ChangeStream('jobs', clock, 1);
-    store.replaceStream('jobs', next);
+    replaceStream(next);
     await put('a', 3);
 
     expect(next.arn).not.toBe(stream.arn);

@@ -1,5 +1,5 @@
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Duration } from '../../lib/core/time.ts';
 import { addDuration, hours, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import {
@@ -418,10 +418,10 @@ describe('the event source mapping of a stream', () => {
   });
 
   it('reads the remaining records of a disabled stream', async () => {
-    const { clock, store, put, startMapping, names } = createTable();
+    const { clock, stream, put, startMapping, names } = createTable();
     await put('1');
 
-    store.replaceStream('jobs', undefined);
+    vi.spyOn(stream, 'append').mockImplementation(() => {});
     await put('2');
     startMapping();
     await advanceClock(clock, seconds(1));

@@ -25,7 +25,7 @@ interface TableSettings {
   /** @default the strings `pk` and `sk` */
   readonly keys?: KeySchema;
   readonly indexes?: readonly IndexDefinition[];
-  stream?: ChangeStream | undefined;
+  readonly stream?: Pick<ChangeStream, 'append'>;
   /** The field that holds a row's expiry time, in epoch seconds. */
   readonly ttl?: string;
 }
@@ -184,11 +184,6 @@ export class MemoryStore implements Store {
       if (--this.#indexPauses === 0)
         for (const table of this.#tables.values()) resumeIndexes(table);
     };
-  }
-
-  /** Gives a table a new stream, or none. The old stream stays readable until its records expire. */
-  replaceStream(table: string, stream: ChangeStream | undefined): void {
-    this.#getTable(table).stream = stream;
   }
 
   /** Deletes the rows whose TTL has passed, as DynamoDB does in the background. */
