@@ -28,13 +28,7 @@ export interface CatalogJob {
   /** The names of the notifications that it accepts. */
   readonly notifications: readonly string[];
   /** @default unknown, so all that have a row in the table `messages` are shown */
-  readonly schedules?: readonly CatalogSchedule[] | undefined;
-}
-
-interface CatalogSchedule {
-  readonly name: string;
-  readonly cron: string;
-  readonly timeZone: string;
+  readonly schedules?: readonly Record<'name' | 'cron' | 'timeZone', string>[] | undefined;
 }
 
 export interface CatalogLimit {

@@ -17,18 +17,12 @@ import { prepareJobWrites } from './prepare-ending.ts';
 import { promote } from './promote.ts';
 import { writeFile } from './write-file.ts';
 
-interface RunParts {
-  readonly input: unknown;
-  readonly engine: Engine;
-  readonly code: JobCode;
-}
-
 /** Creates the argument of the job's `run` function. */
 export function createRunArgument(
   attempt: AttemptState,
   steps: StepRunner,
   definition: JobDefinition,
-  { input, engine, code }: RunParts,
+  { input, engine, code }: { input: unknown; engine: Engine; code: JobCode },
 ): Attempt<unknown> {
   const { job, backend, answers, context: messageContext } = attempt;
   const progress = new ProgressWriter(attempt);

@@ -11,11 +11,6 @@ import type { AttemptState } from '../attempt/attempt.ts';
 import { type Bytes, checkCandidateName, toCandidate } from '../candidates.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 
-interface Writer {
-  readonly attempt: AttemptState;
-  readonly steps: StepRunner;
-}
-
 /**
  * Uploads a file for the job's code.
  *
@@ -31,7 +26,7 @@ interface Writer {
  * same way. So in an outage, the upload of a writable stream fails only once that stream has ended.
  */
 export function writeFile(
-  { attempt, steps: { requests } }: Writer,
+  { attempt, steps: { requests } }: { attempt: AttemptState; steps: StepRunner },
   name: string,
   data: Bytes | AsyncIterable<Bytes>,
   options: { readonly contentType: string },

@@ -3,17 +3,14 @@ import { inspectionTimeout, type QueueAdmin } from '../../core/ports/queue-admin
 import { zero } from '../../core/time.ts';
 import type { MemoryQueue } from './fifo-queue.ts';
 
-interface QueuePair {
-  readonly queue: MemoryQueue;
-  readonly deadLetters: MemoryQueue;
-}
-
 /**
  * Creates the {@link QueueAdmin} for queues in memory. Each has one mapping, which has the queue's name.
  *
  * @param listPairs - is called for each request, because a reload of `lanekeeper dev` can add queues
  */
-export function createMemoryQueueAdmin(listPairs: () => Iterable<QueuePair>): QueueAdmin {
+export function createMemoryQueueAdmin(
+  listPairs: () => Iterable<Record<'queue' | 'deadLetters', MemoryQueue>>,
+): QueueAdmin {
   function find(address: string): { queue: MemoryQueue; deadLetters?: MemoryQueue } {
     const isMeant = ({ name, arn }: MemoryQueue) => address === name || address === arn;
     for (const pair of listPairs()) {
