@@ -1,4 +1,4 @@
-import { fatal } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 
 /** The values of `LANEKEEPER_EMULATOR`. */
 export const emulators = ['localstack', 'ministack'] as const;
@@ -13,8 +13,7 @@ export function readEmulator(): Emulator | undefined {
   if (!name) return undefined;
   const emulator = emulators.find((known) => known === name);
   if (emulator === undefined)
-    throw fatal(
-      'setting-invalid',
+    throw settingFailure(
       `LANEKEEPER_EMULATOR must be ${emulators.join(' or ')}, got ${JSON.stringify(name)}`,
     );
   if (!hasCustomEndpoint())

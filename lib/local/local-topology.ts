@@ -1,5 +1,5 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { fatal } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
 import {
   chooseFifoHandlerBatchSize,
@@ -48,8 +48,7 @@ function checkMaxReceiveCount(count: number = sqsMaximum.receiveCount): void {
 /** Turns one of the `handlers` into a queue of the config, so that a target of `postgres` can lead to it too. */
 function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
   if (typeof handler !== 'function')
-    throw fatal(
-      'setting-invalid',
+    throw settingFailure(
       `handlers["${name}"] must be a Lambda handler, such as the result of fifoHandler, got ${typeof handler}. List a definition in queues`,
     );
   return {

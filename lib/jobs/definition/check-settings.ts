@@ -115,8 +115,7 @@ export function checkRetention(
   if (retention === undefined) return undefined;
   if (Number.isFinite(retention) && retention >= durations.minRetention) return retention;
   const value = typeof retention === 'number' ? `${retention} ms` : JSON.stringify(retention);
-  throw fatal(
-    'setting-invalid',
+  throw settingFailure(
     `retention of job "${name}" must be at least days(1), got ${value}. Leave it out to keep jobs forever`,
   );
 }
