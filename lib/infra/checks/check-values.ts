@@ -1,7 +1,7 @@
 // CDK puts most of these values into the template unchecked, so they would fail only in the middle of a deployment.
 
 import { RemovalPolicy, Token } from 'aws-cdk-lib';
-import { settingFailure } from '../../core/failures/failure.ts';
+import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { assertRules, type Rule, rangeRule } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { formatDuration } from '../../core/time.ts';
@@ -69,12 +69,8 @@ export function checkFifoProps({
 }: Partial<QueueFunctionProps>): void {
   if (typeof fifo !== 'boolean')
     throw settingFailure(`fifo must be true or false, got ${JSON.stringify(fifo)}`);
-  assertRules([
-    {
-      holds: fifo || !contentBasedDeduplication,
-      message: 'contentBasedDeduplication needs a FIFO queue. Remove it, or remove fifo: false',
-    },
-  ]);
+  const message = 'contentBasedDeduplication needs a FIFO queue. Remove it, or remove fifo: false';
+  if (contentBasedDeduplication && !fifo) throw fatal('settings-conflict', message);
 }
 
 /** `path` leads to the function's settings, as in `functions.export.`. */

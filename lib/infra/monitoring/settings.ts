@@ -1,6 +1,6 @@
 import { Annotations, RemovalPolicy } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { assertRules } from '../../core/resources/queue-limits.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { LanekeeperProps, MonitoringProps, SharedProps } from '../props.ts';
 
 /**
@@ -12,12 +12,8 @@ export function isMonitored(
 ): boolean {
   const { monitoring, removalPolicy } = props;
   const neededBy = (['alarmTopic', 'dashboard'] as const).find((name) => props[name]);
-  assertRules([
-    {
-      holds: monitoring !== false || neededBy === undefined,
-      message: `${neededBy} has no effect with monitoring: false. Remove one of them`,
-    },
-  ]);
+  const message = `${neededBy} has no effect with monitoring: false. Remove one of them`;
+  if (neededBy && monitoring === false) throw fatal('settings-conflict', message);
   return monitoring ?? (removalPolicy !== RemovalPolicy.DESTROY || neededBy !== undefined);
 }
 
