@@ -46,6 +46,17 @@ export const mutants: readonly Mutant[] = [
     edits: [['jobs/submit/commit-submissions.ts', "job?.reason !== 'group'", 'true']],
   },
   {
+    rule: 'a repeated list also confirms the entries of the jobs that it has only read',
+    test: 'holds if a list is submitted again before the entry of its last job is visible',
+    edits: [
+      [
+        'jobs/submit/commit-submissions.ts',
+        'checks.set(put.',
+        'put === refused && checks.set(put.',
+      ],
+    ],
+  },
+  {
     rule: 'a submission takes a free slot only if no job waits',
     test: 'holds if a new job finds the turn free while others wait',
     edits: [['jobs/lines/advance-line.ts', 'entries.length > 0 || ', '']],
