@@ -82,7 +82,7 @@ describe('handleOnce', () => {
       schema: Note,
       handle: postgres.handleOnce('notes', async () => {}),
     });
-    const handlers = { 'notes.fifo': reporter.wrap(handler, 'queue') };
+    const handlers = { 'notes.fifo': reporter.wrap(handler, 'queue') as typeof handler };
     await using local = await startLocal({ postgres, handlers, observe: reporter.observe });
     local.faults.deliverTwice('notes.fifo');
 
