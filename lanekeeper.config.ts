@@ -6,5 +6,5 @@ import { payout } from './functions/payouts/payout.ts';
 export default defineConfig({
   jobs: [exportJob, payout],
   consumers: [catalogue],
-  wrap: 'functions/lambda.ts',
+  wrap: 'functions/middleware.ts',
 });

@@ -17,7 +17,7 @@ import type {
 } from 'aws-lambda';
 import { createJobs, isFailure, type JobView, permanent } from 'lanekeeper';
 import * as v from 'valibot';
-import { addMiddleware, aws, log } from '../lambda.ts';
+import { addMiddleware, aws, log } from '../middleware.ts';
 import { exportInput } from './input.ts';
 import { exportJob } from './job.ts';
 

@@ -2,7 +2,7 @@ import { fifoHandler, minutes, seconds } from 'lanekeeper';
 import { exponentialBackoff } from 'lanekeeper/aws';
 import { logObserver } from 'lanekeeper/telemetry';
 import * as z from 'zod';
-import { addMiddleware, log } from '../lambda.ts';
+import { addMiddleware, log } from '../middleware.ts';
 import { postToPartner } from '../partner.ts';
 
 /** Hands shipments to the carrier. The message group is the customer, so a failure delays only that customer. */

@@ -1,6 +1,6 @@
 import { seconds } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
-import { log } from '../../functions/lambda.ts';
+import { log } from '../../functions/middleware.ts';
 import { handler } from '../../functions/shipments/handler.ts';
 import { fakePartner } from './partner.ts';
 

@@ -1,7 +1,7 @@
 import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { exportJob } from '../../functions/export/job.ts';
-import wrap from '../../functions/lambda.ts';
+import wrap from '../../functions/middleware.ts';
 import type { Backend, Handler } from '../../lib/index.ts';
 import { sendRequest as call, context } from '../project/functions/export/requests.ts';
 import { createSqsEvent } from '../support/backend.ts';

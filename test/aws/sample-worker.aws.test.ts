@@ -4,7 +4,7 @@ import { createHandler } from 'lanekeeper/aws';
 import { startWorker } from 'lanekeeper/worker';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { exportJob } from '../../functions/export/job.ts';
-import { addMiddleware } from '../../functions/lambda.ts';
+import { addMiddleware } from '../../functions/middleware.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { countMessages, createFifoQueue } from './support/queues.ts';
 import { createTestResources } from './support/resources.ts';

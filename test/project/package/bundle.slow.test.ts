@@ -207,7 +207,7 @@ describe('the bundle', () => {
   });
 
   it.each([
-    ['lambda', 'default'],
+    ['middleware', 'default'],
     ['export/api', 'handler'],
   ])("of the sample's %s has its middleware, and nothing of lib/local", async (name, exported) => {
     const { folders, packages } = await createBundle(exportSampleFile(name, exported));

@@ -4,7 +4,7 @@ import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { getCallerPrefix } from '../../../../functions/export/api.ts';
 import { createExportJob, exportJob } from '../../../../functions/export/job.ts';
-import { log } from '../../../../functions/lambda.ts';
+import { log } from '../../../../functions/middleware.ts';
 import { type ApiRequest, createApiEvent, sendRequest as send } from './requests.ts';
 
 const body = { key: 'a', input: { dataset: 'cars.json' } };

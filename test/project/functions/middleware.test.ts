@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { handler as api } from '../../../functions/export/api.ts';
 import { catalogue } from '../../../functions/export/catalogue.ts';
 import { exportJob } from '../../../functions/export/job.ts';
-import wrap, { addMiddleware, aws, log } from '../../../functions/lambda.ts';
+import wrap, { addMiddleware, aws, log } from '../../../functions/middleware.ts';
 import { captureJsonLines } from '../../support/capture-json-lines.ts';
 
 const readLines = captureJsonLines();
