@@ -42,6 +42,7 @@ export class ShopStack extends Stack {
         },
       },
     });
+    new CfnOutput(this, 'RequestsUrl', { value: lanekeeper.queue('requests').queueUrl });
 
     const api = createFunction(this, 'Api', { entry: 'functions/export/api.ts', stage });
     lanekeeper.grantSubmit(api, ['export']);

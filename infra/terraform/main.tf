@@ -42,6 +42,11 @@ module "api" {
   statements  = module.lanekeeper.callers.statements
 }
 
+output "requests_url" {
+  description = "The queue whose messages start exports."
+  value       = module.lanekeeper.queues["queue-requests"].url
+}
+
 output "cli_environment" {
   description = "Shell commands that point lanekeeper's command line at this deployment."
   value       = join("\n", [for name, value in module.lanekeeper.cli_environment : "export ${name}='${value}'"])

@@ -101,12 +101,12 @@ describe('a job that is added to the sample', () => {
     new Lanekeeper(stack, 'Lanekeeper', { config });
     const template = toTemplate(stack);
 
-    // The three jobs and the catalogue have two queues each, and the timer has one.
-    template.resourceCountIs('AWS::SQS::Queue', 9);
+    // The requests, the three jobs and the catalogue have two queues each, and the timer has one.
+    template.resourceCountIs('AWS::SQS::Queue', 11);
     template.resourcePropertiesCountIs(
       'AWS::SQS::Queue',
       { RedrivePolicy: Match.objectLike({ maxReceiveCount: 1_000 }) },
-      4,
+      5,
     );
     const ids = Object.keys(template.findResources('AWS::Lambda::Function'));
     expect(ids.filter((id) => id.startsWith('LanekeeperJobgreet'))).toHaveLength(1);

@@ -13,16 +13,18 @@ export interface ResourceNames {
   readonly targets: Readonly<Record<string, string>>;
 }
 
-/** Reads the stack's output. */
 export async function readResourceNames(): Promise<ResourceNames> {
+  const output = await readOutput('LanekeeperResources');
+  const { tables, bucket, targets } = JSON.parse(output ?? '{}') as ResourceNames;
+  return { tables, bucket, targets };
+}
+
+/** Reads the stack's output whose key starts with `name`. CDK appends a hash to some keys. */
+export async function readOutput(name: string): Promise<string | undefined> {
   const { Stacks = [] } = await new CloudFormationClient({}).send(
     new DescribeStacksCommand({ StackName: stackName }),
   );
-  const output = Stacks[0]?.Outputs?.find(({ OutputKey = '' }) =>
-    OutputKey.startsWith('LanekeeperResources'),
-  );
-  const { tables, bucket, targets } = JSON.parse(output?.OutputValue ?? '{}') as ResourceNames;
-  return { tables, bucket, targets };
+  return Stacks[0]?.Outputs?.find(({ OutputKey = '' }) => OutputKey.startsWith(name))?.OutputValue;
 }
 
 /** Maps the logical ids of the stack's resources of one type to their physical names. */

@@ -1,3 +1,4 @@
+import { SQS } from '@aws-sdk/client-sqs';
 import { expect, it } from 'vitest';
 import { getCallerPrefix } from '../../../functions/export/api.ts';
 import { exportJob } from '../../../functions/export/job.ts';
@@ -9,7 +10,10 @@ import { createApiEvent } from '../functions/export/requests.ts';
 import { type Account, patiently } from '../stacks/account.ts';
 
 /** Defines the tests of a deployed example. Each builds on the one before it. */
-export function testDeployment(getAccount: () => Account): void {
+export function testDeployment(
+  getAccount: () => Account,
+  readQueueUrl: () => Promise<string>,
+): void {
   it('runs an export from its API to its catalogue', async () => {
     const account = getAccount();
     const backend = connect(account);
@@ -27,6 +31,21 @@ export function testDeployment(getAccount: () => Account): void {
     expect(await readText(backend.bucket, job.file?.key ?? '')).toMatch(/^Name\r\nchevrolet/);
   });
 
+  it('runs an export from its queue to its catalogue', async () => {
+    const { store } = connect(getAccount());
+
+    await new SQS().sendMessage({
+      QueueUrl: await readQueueUrl(),
+      MessageBody: JSON.stringify({ key: 'first', input: { dataset: 'cars.json' } }),
+      MessageGroupId: 'ada',
+      MessageDeduplicationId: 'first',
+    });
+
+    await expect
+      .poll(() => store.read('catalogue', { pk: 'group#queue:ada', sk: 'total' }), patiently)
+      .toMatchObject({ exports: 1, rows: 406 });
+  });
+
   it('runs a payout until it waits for its approval', async () => {
     const jobs = createJobs(connect(getAccount()));
 
@@ -42,7 +61,7 @@ export function testDeployment(getAccount: () => Account): void {
 
     await account.runSchedules();
 
-    expect(account.functions.size).toBe(7);
+    expect(account.functions.size).toBe(8);
     for (const id of account.functions.keys()) expect(account.listRequests(id), id).not.toEqual([]);
     expect(await account.findRefusedCalls()).toEqual([]);
   });

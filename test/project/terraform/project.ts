@@ -59,9 +59,10 @@ export function extendConfig(folder: string): void {
   const config = `
     import { catalogue } from './functions/export/catalogue.ts';
     import { exportJob } from './functions/export/job.ts';
+    import { requests } from './functions/export/queue.ts';
     import { payout } from './functions/payouts/payout.ts';
     import { archive, invoice, postgres, sales } from './more.ts';
-    export default { postgres, jobs: [exportJob, payout, invoice, archive], queues: [sales], consumers: [catalogue] };`;
+    export default { postgres, jobs: [exportJob, payout, invoice, archive], queues: [requests, sales], consumers: [catalogue] };`;
   writeFileSync(join(folder, 'more.ts'), definitions);
   writeFileSync(join(folder, 'lanekeeper.config.ts'), config);
 }
