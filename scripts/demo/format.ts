@@ -4,29 +4,48 @@ import { exportRequests, lateExport } from './requests.ts';
 
 export const introduction = `3. Each job has one result, whatever happens to its workers
 
-${exportRequests.length} jobs export real datasets to files. Each job sends an event when it ends, and a consumer
-builds a catalogue from these events. Workers crash and freeze, every job is submitted twice,
-messages get lost or repeated, and one dataset arrives late.
+A queue gets ${exportRequests.length} requests, and starts a job for each. The job exports a real dataset to a file,
+and sends an event, from which a consumer builds a catalogue. Every request is sent twice,
+workers crash and freeze, messages get lost or repeated, and one dataset arrives late.
 
 minute`;
 
 /** The manual clock of the local environment starts at this time. */
 const startTime = Date.UTC(2026, 0, 1);
 
-/** Returns a line of the timeline, or undefined for an event that the demo doesn't show. */
-export function formatEvent(event: TelemetryEvent, key = 'a job'): string | undefined {
-  const text = describeEvent(event, key);
-  const minute = Math.floor((event.at - startTime) / 60_000);
-  return text && `${String(minute).padStart(6)}  ${text}`;
+/** Lists what has happened. A line that repeats is shown once, at its first minute and with a count. */
+export function formatTimeline(events: readonly TelemetryEvent[], { jobs }: Report): string {
+  const lines = new Map<string, { readonly at: number; readonly count: number }>();
+  for (const event of events) {
+    const text = describeEvent(event, jobs.find(({ jobId }) => jobId === getJobId(event))?.key);
+    if (text === undefined) continue;
+    const { at, count } = lines.get(text) ?? { at: event.at, count: 0 };
+    lines.set(text, { at, count: count + 1 });
+  }
+  return [...lines]
+    .map(([text, { at, count }]) => {
+      const minute = String(Math.floor((at - startTime) / 60_000)).padStart(6);
+      return count === 1 ? `${minute}  ${text}` : `${minute}  ${text} (${count} times in all)`;
+    })
+    .join('\n');
 }
 
-function describeEvent(event: TelemetryEvent, key: string): string | undefined {
+function getJobId(event: TelemetryEvent): string | undefined {
+  if ('job' in event) return event.job;
+  // The id of a job's event starts with the job's id.
+  return 'event' in event ? event.event.split(':')[0] : undefined;
+}
+
+/** Returns undefined for an event that the demo doesn't show. */
+function describeEvent(event: TelemetryEvent, key = 'a job'): string | undefined {
   const isLate = key === lateExport.key;
   switch (event.kind) {
+    case 'job-submitted':
+      return 'A message in the queue starts a job.';
     case 'job-succeeded':
       return isLate
         ? `${key}: its dataset has arrived. The demo retries the job, and it succeeds.`
-        : undefined;
+        : 'A job saves its result, and sends an event to the catalogue.';
     case 'job-failed':
       return isLate
         ? `${key}: fails as planned. The demo holds back its dataset.`

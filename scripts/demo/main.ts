@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { withProgress } from '../../lib/tools/cli/progress.ts';
 import { runExports, vegaFolder } from './exports.ts';
-import { formatEvent, formatReport, introduction } from './format.ts';
+import { formatReport, formatTimeline, introduction } from './format.ts';
 import { runPayouts } from './payouts.ts';
 import { buildReport } from './report.ts';
 import { saveResults } from './save.ts';
@@ -44,7 +44,7 @@ async function main(options: Options): Promise<void> {
   const terminal = { stream: process.stderr, env: process.env };
   const report = await withProgress('demo', terminal, (progress) =>
     runDemo(options, (text) => {
-      if (options.json || text === undefined) return;
+      if (options.json) return;
       progress.clear();
       console.log(text);
     }),
@@ -58,18 +58,14 @@ async function main(options: Options): Promise<void> {
     process.exitCode = 1;
 }
 
-async function runDemo({ seed, input, out }: Options, print: (text?: string) => void) {
+async function runDemo({ seed, input, out }: Options, print: (text: string) => void) {
   print('This demo runs in memory, on a simulated clock, and breaks things on purpose.\n');
   const shipments = await runShipments(seed, print);
   const payouts = await runPayouts(seed, print);
   print(introduction);
-  const result = await runExports({
-    seed,
-    folder: createTemporaryFolder(),
-    userFile: input,
-    onEvent: (event, key) => print(formatEvent(event, key)),
-  });
+  const result = await runExports({ seed, folder: createTemporaryFolder(), userFile: input });
   const report = await buildReport(result);
+  print(formatTimeline(result.telemetry, report));
   print(`\n${formatReport(report)}`);
   print('\nNext: read functions/README.md, or run "npm start" to see jobs in the console.');
 

@@ -1,5 +1,6 @@
 import type { LocalEnvironment } from 'lanekeeper/local';
 import { exportJob } from '../../functions/export/job.ts';
+import { queuePrefix } from '../../functions/export/queue.ts';
 import { checkCatalogue, type ExportView } from './catalogue-check.ts';
 import type { ExportsResult } from './exports.ts';
 
@@ -7,16 +8,19 @@ import type { ExportsResult } from './exports.ts';
 export type Report = Awaited<ReturnType<typeof buildReport>>;
 export type JobReport = ReturnType<typeof describeJob>;
 
-export async function buildReport({ local, keys, duplicateSubmissions }: ExportsResult) {
-  const views = await Promise.all(keys.map((key) => getJob(local, key)));
+export async function buildReport({ local, keys }: ExportsResult) {
+  const views = await Promise.all(keys.map((key) => getJob(local, queuePrefix + key)));
   const jobs = views.map((view) => describeJob(local, view));
   const events = local.events(exportJob);
   const publishedEvents = new Set(events.map(({ id }) => id)).size;
+  const requests = local
+    .telemetry('message-done')
+    .filter(({ queue }) => queue.includes('requests'));
   return {
     jobs,
     crashes: local.telemetry('job-crashed').length,
     refusedWrites: local.telemetry('write-refused').map((write) => ({
-      key: views.find(({ id }) => id === write.job)?.key,
+      key: jobs.find(({ jobId }) => jobId === write.job)?.key,
       action: write.action,
       generation: write.generation,
       currentGeneration: write.currentGeneration,
@@ -24,7 +28,7 @@ export async function buildReport({ local, keys, duplicateSubmissions }: Exports
     orphans: await countOrphans(local, jobs),
     publishedEvents,
     duplicates: {
-      submissions: duplicateSubmissions,
+      submissions: requests.length - local.telemetry('job-submitted').length,
       commands: local.telemetry('job-message-duplicate').length,
       events: events.length - publishedEvents,
     },
@@ -44,7 +48,7 @@ function describeJob(local: LocalEnvironment, job: ExportView) {
   const failure = job.status === 'failed' ? job.failure : undefined;
   return {
     jobId: job.id,
-    key: job.key,
+    key: job.key.slice(queuePrefix.length),
     groupId: job.groupId,
     status: job.status,
     generation: job.generation,

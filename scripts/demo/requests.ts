@@ -1,4 +1,3 @@
-import type { JobRequest } from 'lanekeeper';
 import type { ExportInput } from '../../functions/export/input.ts';
 
 /** Ada's first payout needs an approval. */
@@ -8,9 +7,12 @@ export const payoutRequests = [
   { key: 'bob-1', input: { customer: 'Bob', dollars: 30 } },
 ];
 
-export type ExportRequest = JobRequest<
-  Partial<ExportInput> & Pick<ExportInput, 'dataset'> & { groupId: string }
->;
+/** A message for the sample's queue, and its group. */
+export interface ExportRequest {
+  readonly group: string;
+  readonly key: string;
+  readonly input: Partial<ExportInput> & Pick<ExportInput, 'dataset'>;
+}
 
 /** This export fails at first, because its dataset arrives late. */
 export const lateExport = { key: 'flights-birds', dataset: 'birdstrikes.csv' } as const;
@@ -43,16 +45,13 @@ export const exportRequests: readonly ExportRequest[] = [
     'flights-late': { where: [{ column: 'delay', is: 'greater', value: 120 }] },
     'flights-archive': { columns: ['delay', 'distance'], compress: true },
   }),
-  { key: lateExport.key, input: { groupId: 'flights', dataset: lateExport.dataset } },
+  { group: 'flights', key: lateExport.key, input: { dataset: lateExport.dataset } },
 ];
 
-function listExports(
-  groupId: string,
-  dataset: string,
-  inputs: Record<string, Partial<ExportInput>>,
-) {
+function listExports(group: string, dataset: string, inputs: Record<string, Partial<ExportInput>>) {
   return Object.entries(inputs).map(([key, input]) => ({
+    group,
     key,
-    input: { groupId, dataset, ...input },
+    input: { dataset, ...input },
   }));
 }

@@ -59,10 +59,22 @@ describe('the demo', () => {
       catalogue: { exports: 13, differences: [], filledGaps: 1, staleEvents: 1, crashes: 1 },
     });
     expect(report.catalogue.duplicateEvents).toBeGreaterThanOrEqual(2);
-    expect(report.catalogue.totals).toContainEqual({ groupId: 'films', exports: 4, rows: 6_778 });
+    expect(report.catalogue.totals).toContainEqual({
+      groupId: 'queue:films',
+      exports: 4,
+      rows: 6_778,
+    });
     expect(readdirSync(out)).toHaveLength(13);
     const films = readFileSync(join(out, 'films-all.csv'), 'utf8');
     expect(films.split('\r\n')[0]).toContain('Title,US Gross');
+  });
+
+  it('prints a repeated line once, with its count', () => {
+    const lines = runDemo().stdout.split('\n');
+
+    expect(lines.filter((line) => line.includes('starts a job.'))).toEqual([
+      '     0  A message in the queue starts a job. (13 times in all)',
+    ]);
   });
 
   it('explains why your file is malformed, and keeps its catalogue correct with another seed', () => {
@@ -92,7 +104,9 @@ describe('the demo', () => {
     );
 
     const { jobs } = JSON.parse(stdout) as Report;
-    expect(jobs.find(({ groupId }) => groupId === 'yours')).toMatchObject({ result: { rows: 2 } });
+    expect(jobs.find(({ groupId }) => groupId === 'queue:yours')).toMatchObject({
+      result: { rows: 2 },
+    });
   });
 
   it.each([
