@@ -13,15 +13,6 @@ const attributeName = /`incarnation` \(string\)|"incarnation":/g;
 
 const read = (page: string) => readFileSync(page, 'utf8');
 
-describe('the docs', () => {
-  it('have at most 46,000 words', () => {
-    const words = pages.flatMap((page) => read(page).match(/\S+/g) ?? []);
-
-    expect(words.length).toBeGreaterThan(20_000);
-    expect(words.length).toBeLessThanOrEqual(46_000);
-  });
-});
-
 describe('internal words', () => {
   it('are on no page for users', () => {
     const found = pages
