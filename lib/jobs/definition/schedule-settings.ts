@@ -9,7 +9,7 @@ import type { Duration } from '../../core/time.ts';
 export interface ScheduleSettings<In> {
   /**
    * Minute, hour, day of month, month and day of week. `30 2 * * *` means every day at 02:30. Monday is `MON` or 1.
-   * For an expression of another dialect, such as EventBridge's or one with seconds, the error shows what to write.
+   * There are no seconds and no year. If you copy an expression from EventBridge or Quartz, note that their 1 is Sunday.
    */
   readonly cron: string;
   /**

@@ -30,6 +30,8 @@ describe('a cron expression', () => {
     ['0 9 L * ?', '01-31T09:00', '02-28T09:00'],
     ['0 9 * * FRIL', '01-30T09:00'],
     ['0 9 13 * +FRI', '02-13T09:00', '03-13T09:00'],
+    ['0 9 ? * FRI#2', '01-09T09:00', '02-13T09:00'],
+    ['0 9 ? * */3', '01-03T09:00', '01-04T09:00', '01-07T09:00'],
     [' 0  9\t* * * ', '01-01T09:00'],
     ['@daily', '01-02T00:00'],
     ['@weekly', '01-04T00:00'],
@@ -46,45 +48,38 @@ describe('a cron expression', () => {
   });
 
   it.each([
-    ['EventBridge', 'cron(0 12 * * ? *)', 'Write "0 12 * * *"'],
-    ['EventBridge', 'cron(0/15 8-17 ? * 2-6 *)', 'Write "0/15 8-17 * * MON-FRI"'],
-    ['EventBridge', '0 9 ? * 1 *', 'Write "0 9 * * SUN"'],
-    ['EventBridge', 'cron(15 10 ? * 6L 2027)', 'Write "15 10 * * FRIL". A schedule has no year'],
-    ['EventBridge', 'cron(0 9 ? * 3#2 *)', 'Write "0 9 * * TUE#2"'],
-    ['EventBridge', 'cron(0 9 ? * 2/2 *)', 'Write "0 9 * * MON-SAT/2"'],
-    ['EventBridge', 'cron(0 22-2 ? * 6-2 *)', 'Write "0 22-23,0-2 * * FRI-SAT,SUN-MON"'],
-    ['EventBridge', '0 9 ? * 2', '"0 9 * * MON" if it comes from Quartz or EventBridge'],
-    ['EventBridge', 'rate(1 minute)', 'Write "* * * * *"'],
-    ['EventBridge', 'rate(120 minutes)', 'Write "0 */2 * * *"'],
-    ['EventBridge', 'rate(1 day)', 'Write "0 0 * * *"'],
-    ['EventBridge', 'rate(7 minutes)', 'Only an interval that divides an hour or a day'],
-    ['systemd', '*-*-* 02:00:00', 'Give minute, hour'],
-    ['App Engine', 'every day 09:00', 'Give minute, hour'],
-    ['EventBridge', 'at(2027-01-01T09:00:00)', 'submit the job with startAt'],
-    ['Quartz', '0 15 10 ? * 2 *', 'Write "15 10 * * MON"'],
-    ['Quartz', '0 0 9 ? * 2', 'Write "0 9 * * MON" if it comes from Quartz'],
-    ['Spring', '0 0 9 ? * 2', 'or else "0 9 * * TUE"'],
-    ['Spring', '0 0 9 * * 1-5', 'Write "0 9 * * 1-5"'],
-    ['Spring', '0 0 9 13 * FRI', 'If both must match, write "0 9 13 * +FRI"'],
-    ['BullMQ', '*/10 * * * * *', 'Write "* * * * *". A schedule has no seconds'],
-    ['node-cron', '0 9 * January,April Sunday', 'Write "0 9 * JAN,APR SUN"'],
-    ['node-cron', '0 9 1-7 * 1', 'If both must match, write "0 9 1-7 * +1"'],
-    ['Unix', '0 9 1,15 * 5', 'use two schedules: "0 9 1,15 * *" and "0 9 * * 5"'],
-    ['Vixie', '0 9 */2 * 1', 'If both must match, write "0 9 */2 * +1"'],
-    ['Unix', '@reboot', 'Give minute, hour'],
-    ['Jenkins', 'H H(2-5) H * *', 'Write "0 2 1 * *"'],
-    ['Jenkins', 'H/15 H(8-17)/2 * * THU', 'Write "*/15 8-17/2 * * THU"'],
-    ['Kubernetes', 'CRON_TZ=Asia/Tokyo 0 6 * * *', 'Set timeZone: "Asia/Tokyo". Write "0 6 * * *"'],
-    ['Kubernetes', '@every 15m', 'Write "*/15 * * * *"'],
-    ['Kubernetes', '0 9 * * 1/2', 'Write "0 9 * * 1-SAT/2"'],
-    ['nnCron', '? ? * * *', 'Only the two days can be "?"'],
+    ['a time of day', '09:30 * * * 1-5', 'illegal characters'],
+    ['a time of day', '0 9:30 * * 1', 'illegal characters'],
+    ['a single time', 'at(2027-01-01T09:00:00)', 'It needs 5 fields, but has 1'],
+    ['EventBridge', 'cron(0 12 * * ? *)', 'It needs 5 fields, but has 6'],
+    ['EventBridge', 'cron(0 12 * * *)', 'illegal characters'],
+    ['EventBridge', 'rate(1 minute)', 'It needs 5 fields, but has 2'],
+    ['EventBridge', '0 9 ? * 1 *', 'It needs 5 fields, but has 6'],
+    ['EventBridge', '0 9 ? * 2', 'the number of a day of the week is ambiguous'],
+    ['EventBridge', '0 9 ? * MON,6L', 'the number of a day of the week is ambiguous'],
+    ['EventBridge', '0 9 ? * 3#2', 'the number of a day of the week is ambiguous'],
+    ['EventBridge', '0 22-2 * * ?', 'From value is larger than to value'],
+    ['EventBridge', '0 9 ? * FRI-MON', 'From value is larger than to value'],
+    ['Quartz', '0 9 ? * L', 'dayOfWeek is not a number'],
+    ['Quartz', '0 15 10 ? * 2 *', 'It needs 5 fields, but has 7'],
+    ['Spring', '0 0 9 * * 1-5', 'It needs 5 fields, but has 6'],
+    ['systemd', '*-*-* 02:00:00', 'It needs 5 fields, but has 2'],
+    ['node-cron', '0 9 * January Sunday', 'name has to stand alone'],
+    ['node-cron', '0 9 1-7 * 1', 'If both must match, write "+1"'],
+    ['Unix', '0 9 1,15 * 5', 'If either is enough, use two schedules'],
+    ['Vixie', '0 9 */2 * 1', 'It has two kinds of days'],
+    ['Unix', '@reboot', '@reboot is not supported'],
+    ['Jenkins', 'H H(2-5) H * *', 'illegal characters'],
+    ['Kubernetes', 'CRON_TZ=Asia/Tokyo 0 6 * * *', 'It needs 5 fields, but has 6'],
+    ['Kubernetes', '@every 15m', 'It needs 5 fields, but has 2'],
+    ['Kubernetes', '0 9 * * 1/2', 'stepping with numeric prefix'],
+    ['nnCron', '? ? * * *', 'Only a day can be "?"'],
+    ['nnCron', '0 9 ?/2 * *', 'Only a day can be "?"'],
     ['a typing error', '0 24 * * *', 'Invalid value for hour: 24'],
-  ])('from %s, %j, is refused with: %s', async (_, cron, advice) => {
-    const error = String(await findError(cron));
+  ])('from %s, %j, is refused with: %s', async (_, cron, problem) => {
+    const error = await findError(cron);
 
-    expect(error).toContain(advice);
-    const suggestions = error.matchAll(/(?:rite|else|schedules:|and) "([^"]+ [^"]+)"/g);
-    for (const [, suggestion = ''] of suggestions)
-      expect(await findError(suggestion)).toBeUndefined();
+    expect(error).toContain(problem);
+    expect(error).toMatch(/Give minute, hour, day of month, month and day of week.*Sunday is 0/);
   });
 });

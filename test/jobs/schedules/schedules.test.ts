@@ -302,7 +302,7 @@ describe('a schedule', () => {
 
   it.each<[object, string]>([
     [{ cron: '0 0 30 2 *' }, 'never fires: no date matches "0 0 30 2 *". Use a day'],
-    [{ cron: '61 * * * *' }, 'has the invalid cron expression "61 * * * *". Give minute'],
+    [{ cron: '61 * * * *' }, 'has the invalid cron expression "61 * * * *". Invalid value'],
     [{ cron: '0 2 * * ? *' }, 'has the invalid cron expression "0 2 * * ? *"'],
     [{ cron: '2040-01-01T02:30:00' }, 'has the invalid cron expression "2040-01-01T02:30:00"'],
     [{ cron: undefined }, 'has the invalid cron expression "undefined"'],
