@@ -19,11 +19,6 @@ const consoleOptions = {
   endpoint: { type: 'string', value: 'URL', help: 'show a deployment in an emulator' },
   region: { type: 'string', value: 'NAME', help: 'show a deployment in this region' },
   write: { type: 'boolean', default: false, help: 'allow the page to change the deployment' },
-  config: {
-    type: 'string',
-    value: 'FILE',
-    help: 'use the schemas and the postgres of this config for a deployment',
-  },
   port: { type: 'string', value: 'N', default: '0', help: 'the port, or 0 for a free one' },
   open: { type: 'boolean', default: true, help: "print the URL, but don't open a browser" },
 } as const;
@@ -33,7 +28,8 @@ type ConsoleOptions = OptionValues<typeof consoleOptions>;
 export const consoleCommand = defineCommand({
   options: consoleOptions,
   notes: `It shows the first of these: the stack of --stack, the deployment in the LANEKEEPER_* variables, or the
-"lanekeeper dev" that runs in this folder.`,
+"lanekeeper dev" that runs in this folder.
+For a deployment, it uses your schemas and your postgres only with --config.`,
   async run(shell, options) {
     const devUrl = await findDevConsole(shell, options);
     if (devUrl !== undefined) return showDevConsole(shell, devUrl, options);
@@ -63,7 +59,7 @@ async function showDevConsole(shell: Shell, url: string, options: ConsoleOptions
 
 async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<ConsoleSource> {
   const deployment = await connect(shell, options);
-  const { source } = options.config ? await addChecks(deployment, options.config) : deployment;
+  const { source } = shell.configPath ? await addChecks(deployment) : deployment;
   return {
     getSource: () => source,
     canWrite: options.write,

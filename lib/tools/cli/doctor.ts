@@ -1,8 +1,7 @@
-import { pathToFileURL } from 'node:url';
 import { type DoctorSettings, resolveTargets } from '../../aws/settings.ts';
 import { isFailure } from '../../core/failures/failure.ts';
 import { targets } from '../../core/resources/resources.ts';
-import { findConfigFile, loadConfig } from '../dev/load-config.ts';
+import { loadProjectConfig } from '../dev/load-config.ts';
 import { requireRegion } from '../doctor/access-errors.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../doctor/check-database.ts';
 import { runDoctor } from '../doctor/doctor.ts';
@@ -11,7 +10,7 @@ import { completeCommands, formatCommand } from '../operations/action.ts';
 import { hasPostgres } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
-import { configOption, defineCommand, type OptionValues, type Shell } from './command.ts';
+import { defineCommand, type OptionValues, type Shell } from './command.ts';
 import {
   configureSdk,
   createUnnamedFailure,
@@ -22,13 +21,8 @@ import {
 import { loadPostgres } from './postgres.ts';
 import { connectToDev, selectDev } from './project/dev-source.ts';
 
-const doctorOptions = {
-  config: configOption,
-  ...deploymentOptions,
-} as const;
-
 export const doctor = defineCommand({
-  options: doctorOptions,
+  options: deploymentOptions,
   notes: `Without --stack, it checks the resources in LANEKEEPER_TABLES, _BUCKET, _TARGETS and _MAPPINGS, or a running dev.
 If the deployment has a relay for PostgreSQL, it also checks the database to which the config connects on this machine.
 With --config and no deployment, it checks only that database.
@@ -57,34 +51,34 @@ The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usag
 
 async function check(
   shell: Shell,
-  options: OptionValues<typeof doctorOptions>,
+  options: OptionValues<typeof deploymentOptions>,
 ): Promise<readonly DoctorReport[]> {
   const devUrl = selectDev(shell, options);
-  if (devUrl !== undefined) return checkDev(shell, devUrl, options.config);
+  if (devUrl !== undefined) return checkDev(shell, devUrl);
   if (namesDeployment(shell.env, options)) return checkDeployment(shell, options);
-  return [await checkOnlyDatabase(shell, options.config)];
+  // Checking only the database needs `--config`, so that a script that has lost its `--stack` doesn't pass.
+  const config = shell.configPath === undefined ? undefined : await loadProjectConfig(shell);
+  if (config?.postgres !== undefined) return [await checkDatabase(shell, 'error')];
+  throw createUnnamedFailure(
+    'Or start "lanekeeper dev" in this folder. To check only your PostgreSQL database, pass --config with a config that has postgres',
+  );
 }
 
 /** Services in memory have no settings that could be wrong, but the database is a real one. */
-async function checkDev(
-  shell: Shell,
-  url: string,
-  config: string | undefined,
-): Promise<readonly DoctorReport[]> {
+async function checkDev(shell: Shell, url: string): Promise<readonly DoctorReport[]> {
   const { catalog } = await connectToDev(shell, url);
   const checked = [
     `lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "${formatCommand(shell, 'status')}" shows failing work`,
   ];
-  const hasDatabase = hasPostgres(catalog) || (await mayHavePostgres(shell, config));
-  const database = hasDatabase ? [await checkDatabase(shell, config, 'error')] : [];
+  const database = hasPostgres(catalog) ? [await checkDatabase(shell, 'error')] : [];
   return [{ findings: [], checked }, ...database];
 }
 
 async function checkDeployment(
   shell: Shell,
-  options: OptionValues<typeof doctorOptions>,
+  options: OptionValues<typeof deploymentOptions>,
 ): Promise<readonly DoctorReport[]> {
-  const { stack, endpoint, config } = options;
+  const { stack, endpoint } = options;
   await configureSdk(shell.env, options);
   const settings: DoctorSettings = {
     ...(endpoint === undefined ? {} : { endpoint }),
@@ -93,18 +87,9 @@ async function checkDeployment(
   const { findings, checked } = await runDoctor(settings);
   const [region, url] = [await requireRegion(), shell.env['AWS_ENDPOINT_URL']];
   const report = { findings: findings.map((each) => aimRepairs(each, region, url)), checked };
-  const hasDatabase = hasPostgresTarget(settings) || (await mayHavePostgres(shell, config));
-  if (!hasDatabase) return [report];
+  if (!hasPostgresTarget(settings)) return [report];
   // An operator's machine often can't reach the database, so that is only a warning.
-  return [report, await checkDatabase(shell, config, 'warning')];
-}
-
-/** This needs `--config`, so that a script that has lost its `--stack` doesn't pass. */
-function checkOnlyDatabase(shell: Shell, config: string | undefined): Promise<DoctorReport> {
-  if (config !== undefined) return checkDatabase(shell, config, 'error');
-  throw createUnnamedFailure(
-    'Or start "lanekeeper dev" in this folder. To check only your PostgreSQL database, pass --config lanekeeper.config.ts',
-  );
+  return [report, await checkDatabase(shell, 'warning')];
 }
 
 function hasPostgresTarget(settings: DoctorSettings): boolean {
@@ -116,26 +101,13 @@ function hasPostgresTarget(settings: DoctorSettings): boolean {
   }
 }
 
-/** `--config` alone doesn't mean that a project has a database. Its config may only have an unusual path. */
-async function mayHavePostgres({ cwd }: Shell, config: string | undefined): Promise<boolean> {
-  if (config === undefined) return false;
-  try {
-    const { postgres } = await loadConfig(pathToFileURL(findConfigFile(config, cwd)));
-    return postgres !== undefined;
-  } catch {
-    // `checkDatabase` reports why the config can't be loaded.
-    return true;
-  }
-}
-
 /** A wrong schema stops the relay too, so it is always an error. */
 async function checkDatabase(
   shell: Shell,
-  config: string | undefined,
   levelIfUnread: 'warning' | 'error',
 ): Promise<DoctorReport> {
   try {
-    const postgres = await loadPostgres(shell, config);
+    const postgres = await loadPostgres(shell);
     const facts = await callDatabase<DatabaseFacts>(postgres['~database'], 'inspect');
     const checked = [
       `the schema, outbox, transactions and slots of the database "${facts.database}"`,

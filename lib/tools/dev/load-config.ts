@@ -13,6 +13,11 @@ const configFileNames: readonly string[] = ['ts', 'mts', 'js', 'mjs'].map(
   (extension) => `lanekeeper.config.${extension}`,
 );
 
+/** Loads the config that a command's `--config` names, or else the one in its folder. */
+export function loadProjectConfig(shell: { cwd: string; configPath?: string | undefined }) {
+  return loadConfig(pathToFileURL(findConfigFile(shell.configPath, shell.cwd)));
+}
+
 /** Returns the absolute path of the config. Without `path`, it tries the default names in `cwd`. */
 export function findConfigFile(path: string | undefined, cwd: string): string {
   const candidates = (path === undefined ? configFileNames : [path]).map((name) =>

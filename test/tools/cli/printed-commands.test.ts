@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { commands } from '../../../lib/tools/cli/commands.ts';
 import { findProgram } from '../../../lib/tools/cli/program.ts';
@@ -95,12 +96,10 @@ describe('a printed command', () => {
   it.each(commands)('repeats only the options that $name takes', async ({ name, load }) => {
     const { options } = await load();
     const style = { program, configPath: 'shop.ts', commandOptions: ['--stack', 'shop'] };
-    const readingConfig = 'postgres' in options ? `${name} --postgres` : name;
 
     expect(formatCommand(style, name).includes('--stack shop')).toBe('stack' in options);
-    expect(formatCommand(style, readingConfig).includes('--config shop.ts')).toBe(
-      'config' in options,
-    );
+    expect(formatCommand(style, name)).toContain('--config shop.ts');
+    expect(options).toHaveProperty('config');
   });
 
   it.each(['dev', 'postgres sql', 'outbox list --postgres', 'doctor --stack shop'])(
@@ -113,6 +112,25 @@ describe('a printed command', () => {
       );
     },
   );
+});
+
+describe('--config', () => {
+  it('is passed on by a command that needs no config', async () => {
+    const line = 'jobs show payout gone --config src/shop.ts';
+
+    const { stderr } = await runCli(line.split(' '), { source: startProject().source });
+
+    expect(stderr).toContain('"lanekeeper jobs list payout --config src/shop.ts"');
+  });
+
+  it('without PostgreSQL leaves doctor asking for a deployment', async () => {
+    const config = resolve('test/tools/cli/count.config.ts');
+
+    const { code, stderr } = await runCli(['doctor', '--config', config]);
+
+    expect(stderr).toMatch(/^resources-unnamed: .*Pass --stack/);
+    expect(code).toBe(2);
+  });
 });
 
 describe('a repair of doctor on AWS', () => {

@@ -7,7 +7,6 @@ import { runJobAction } from '../actions.ts';
 import {
   type Arguments,
   type CommandResult,
-  configOption,
   defineCommand,
   type OptionValues,
   type Shell,
@@ -44,7 +43,6 @@ export const jobsRetry = defineCommand({
       help: 'forget this step or wait of one job and all after it, so that they run again',
     },
     input: { type: 'string', value: 'JSON', help: 'a corrected input for one job, or @FILE' },
-    config: configOption,
     force: {
       type: 'boolean',
       default: false,
@@ -71,7 +69,7 @@ expected failures unless --error names them. The exit code is 1 if it had to lea
     if (!namesOneJob(args)) return changeMany(shell, 'retry', args, options);
 
     const connected = await connect(shell, options);
-    const deployment = input === undefined ? connected : await addChecks(connected, options.config);
+    const deployment = input === undefined ? connected : await addChecks(connected);
     const job = await findJob(deployment.source, args);
     const newInput = input === undefined ? undefined : parseJsonOption(shell, '--input', input);
     const action: JobAction = {

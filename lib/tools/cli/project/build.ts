@@ -5,15 +5,15 @@ import { readProject } from '../../../plan/config/read-project.ts';
 import { createManifest } from '../../../plan/manifest.ts';
 import { createPlan, type PlannedFunction } from '../../../plan/plan.ts';
 import { findConfigFile } from '../../dev/load-config.ts';
-import { configOption, defineCommand } from '../command.ts';
+import { defineCommand } from '../command.ts';
 
 export const build = defineCommand({
-  options: { config: configOption },
+  options: {},
   notes:
     "It replaces the folder .lanekeeper/build beside the config, and needs no AWS credentials.\nThe config's code runs with the variables of your shell.",
-  async run(shell, options) {
+  async run(shell) {
     const environment = shell.env as Record<string, string>;
-    const project = readProject(findConfigFile(options.config, shell.cwd), { environment });
+    const project = readProject(findConfigFile(shell.configPath, shell.cwd), { environment });
     const plan = createPlan(project);
     const manifest = createManifest(plan);
     const functions = [...plan.workers, ...Object.values(plan.builtIns)];
