@@ -44,7 +44,7 @@ export const actionOptions = {
   ...deploymentOptions,
 } as const;
 
-type DeploymentOptions = Partial<OptionValues<typeof deploymentOptions>>;
+export type DeploymentOptions = Partial<OptionValues<typeof deploymentOptions>>;
 
 /** A {@link Shell} that also has access to the tables, bucket and queues of a deployment. */
 export interface Deployment extends Shell {

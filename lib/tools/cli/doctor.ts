@@ -5,15 +5,16 @@ import { loadProjectConfig } from '../dev/load-config.ts';
 import { requireRegion } from '../doctor/access-errors.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../doctor/check-database.ts';
 import { runDoctor } from '../doctor/doctor.ts';
-import { aimRepairs, type DoctorReport } from '../doctor/finding.ts';
+import { type DoctorReport, type Finding, formatRepair } from '../doctor/finding.ts';
 import { completeCommands, formatCommand } from '../operations/action.ts';
 import { hasPostgres } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
-import { defineCommand, type OptionValues, type Shell } from './command.ts';
+import { defineCommand, type Shell } from './command.ts';
 import {
   configureSdk,
   createUnnamedFailure,
+  type DeploymentOptions,
   deploymentOptions,
   namesDeployment,
   readStack,
@@ -29,9 +30,8 @@ With --config and no deployment, it checks only that database.
 The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usage.`,
   async run(shell, options) {
     const reports = await check(shell, options);
-    const findings = reports
-      .flatMap((report) => report.findings)
-      .map((finding) => ({ ...finding, message: completeCommands(shell, finding.message) }));
+    const found = reports.flatMap((report) => report.findings);
+    const findings = await Promise.all(found.map((finding) => completeFinding(shell, finding)));
     const checked = reports.flatMap((report) => report.checked);
     const errors = findings.filter(({ level }) => level === 'error').length;
     const warnings = findings.length - errors;
@@ -49,10 +49,7 @@ The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usag
   },
 });
 
-async function check(
-  shell: Shell,
-  options: OptionValues<typeof deploymentOptions>,
-): Promise<readonly DoctorReport[]> {
+async function check(shell: Shell, options: DeploymentOptions): Promise<readonly DoctorReport[]> {
   const devUrl = selectDev(shell, options);
   if (devUrl !== undefined) return checkDev(shell, devUrl);
   if (namesDeployment(shell.env, options)) return checkDeployment(shell, options);
@@ -62,6 +59,13 @@ async function check(
   throw createUnnamedFailure(
     'Or start "lanekeeper dev" in this folder. To check only your PostgreSQL database, pass --config with a config that has postgres',
   );
+}
+
+/** Makes the commands of a finding ready to paste. */
+async function completeFinding(shell: Shell, { level, code, message, repair = [] }: Finding) {
+  if (repair.length === 0) return { level, code, message: completeCommands(shell, message) };
+  const command = formatRepair(repair, await requireRegion(), shell.env['AWS_ENDPOINT_URL']);
+  return { level, code, message: `${message}: ${command}` };
 }
 
 /** Services in memory have no settings that could be wrong, but the database is a real one. */
@@ -76,7 +80,7 @@ async function checkDev(shell: Shell, url: string): Promise<readonly DoctorRepor
 
 async function checkDeployment(
   shell: Shell,
-  options: OptionValues<typeof deploymentOptions>,
+  options: DeploymentOptions,
 ): Promise<readonly DoctorReport[]> {
   const { stack, endpoint } = options;
   await configureSdk(shell.env, options);
@@ -84,9 +88,7 @@ async function checkDeployment(
     ...(endpoint === undefined ? {} : { endpoint }),
     ...(stack === undefined ? {} : await readStack(shell, stack, endpoint)),
   };
-  const { findings, checked } = await runDoctor(settings);
-  const [region, url] = [await requireRegion(), shell.env['AWS_ENDPOINT_URL']];
-  const report = { findings: findings.map((each) => aimRepairs(each, region, url)), checked };
+  const report = await runDoctor(settings);
   if (!hasPostgresTarget(settings)) return [report];
   // An operator's machine often can't reach the database, so that is only a warning.
   return [report, await checkDatabase(shell, 'warning')];

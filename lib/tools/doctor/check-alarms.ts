@@ -17,7 +17,7 @@ import {
   collectFindings,
   createFinding,
   type Finding,
-  formatAwsCommand,
+  formatAwsCall,
   type Resource,
 } from './finding.ts';
 import { addDelivery, allowsDelivery, type Delivery } from './policies.ts';
@@ -70,8 +70,9 @@ function checkAlarm(name: string, alarms: readonly MetricAlarm[]): Finding[] {
     return [createFinding(resource, 'alarm-missing', problem)];
   }
   if (alarm.ActionsEnabled !== false) return [];
-  const problem = `has its actions disabled. Run: aws cloudwatch enable-alarm-actions --alarm-names '${name}'`;
-  return [createFinding(resource, 'alarm-muted', problem, 'warning')];
+  const call = formatAwsCall('cloudwatch enable-alarm-actions', { 'alarm-names': name });
+  const problem = 'has its actions disabled. Run';
+  return [{ ...createFinding(resource, 'alarm-muted', problem, 'warning'), repair: [call] }];
 }
 
 async function checkTopic(context: DoctorContext, id: string, alarms: readonly MetricAlarm[]) {
@@ -109,7 +110,7 @@ function checkTopicAttributes(
   const findings: Finding[] = [];
 
   if (refusedArn !== undefined) {
-    const command = formatAwsCommand('sns set-topic-attributes', {
+    const call = formatAwsCall('sns set-topic-attributes', {
       'topic-arn': topic.id,
       'attribute-name': 'Policy',
       'attribute-value': addDelivery(
@@ -117,8 +118,9 @@ function checkTopicAttributes(
         publishFor(refusedArn.replace(/:alarm:.*/, ':alarm:*')),
       ),
     });
-    const problem = `has no policy that lets CloudWatch publish, so alarms are silent. Add a statement: ${command}`;
-    findings.push(createFinding(topic, 'alarm-topic-refuses', problem));
+    const problem =
+      'has no policy that lets CloudWatch publish, so alarms are silent. Add a statement';
+    findings.push({ ...createFinding(topic, 'alarm-topic-refuses', problem), repair: [call] });
   }
   if (KmsMasterKeyId?.endsWith('alias/aws/sns')) {
     const problem =
@@ -164,11 +166,11 @@ export function checkLatestAction(
   const { HistorySummary = '', HistoryData = '' } = latest ?? {};
   if (!HistorySummary.startsWith('Failed')) return [];
   const reason = toFields(tryParseJson(HistoryData))['error'] ?? HistorySummary;
-  const command = formatAwsCommand('cloudwatch set-alarm-state', {
+  const call = formatAwsCall('cloudwatch set-alarm-state', {
     'alarm-name': alarm.id,
     'state-value': 'ALARM',
     'state-reason': 'test',
   });
-  const problem = `could not send its last notification (${reason}). Allow cloudwatch.amazonaws.com in the policies of the topic and its key, then send a test: ${command}`;
-  return [createFinding(alarm, 'alarm-action-failed', problem)];
+  const problem = `could not send its last notification (${reason}). Allow cloudwatch.amazonaws.com in the policies of the topic and its key, then send a test`;
+  return [{ ...createFinding(alarm, 'alarm-action-failed', problem), repair: [call] }];
 }

@@ -8,7 +8,7 @@ import { getErrorName } from '../../aws/errors.ts';
 import { createS3Config } from '../../aws/s3/s3-bucket.ts';
 import { findLostPrefixes } from '../../core/resources/lifecycle-rules.ts';
 import type { DoctorContext } from './context.ts';
-import { createFinding, type Finding, formatAwsCommand, type Resource } from './finding.ts';
+import { createFinding, type Finding, formatAwsCall, type Resource } from './finding.ts';
 
 /** Checks that the bucket exists, and that none of its lifecycle rules removes inputs or results. */
 export async function checkBucket({
@@ -43,13 +43,13 @@ function checkRules(bucket: Resource, rules: readonly LifecycleRule[]): Finding[
   const Rules = rules.map((rule) =>
     harmful.includes(rule) ? { ...rule, Status: 'Disabled' } : rule,
   );
-  const command = formatAwsCommand('s3api put-bucket-lifecycle-configuration', {
+  const call = formatAwsCall('s3api put-bucket-lifecycle-configuration', {
     bucket: bucket.id,
     'lifecycle-configuration': { Rules },
   });
   return harmful.map((rule) => {
-    const problem = `has the lifecycle rule "${rule.ID}", which deletes or archives objects under ${listLostPrefixes(rule).join(', ')} that may still be needed. Limit it to a prefix of your own, or disable it: ${command}`;
-    return createFinding(bucket, 'bucket-objects-expire', problem);
+    const problem = `has the lifecycle rule "${rule.ID}", which deletes or archives objects under ${listLostPrefixes(rule).join(', ')} that may still be needed. Limit it to a prefix of your own, or disable it`;
+    return { ...createFinding(bucket, 'bucket-objects-expire', problem), repair: [call] };
   });
 }
 

@@ -12,7 +12,7 @@ import { type DoctorContext, importEventBridge } from './context.ts';
 import {
   createFinding,
   type Finding,
-  formatAwsCommand,
+  formatAwsCall,
   type Resource,
   resourceFailure,
 } from './finding.ts';
@@ -56,12 +56,15 @@ export async function checkRecursion(
     lambda.send(new GetFunctionRecursionConfigCommand({ FunctionName })),
   );
   if (RecursiveLoop === 'Allow') return [];
-  const command = formatAwsCommand('lambda put-function-recursion-config', {
+  const call = formatAwsCall('lambda put-function-recursion-config', {
     'function-name': FunctionName,
     'recursive-loop': 'Allow',
   });
-  const problem = `sends messages to its own queue, so Lambda may stop it as a recursive loop. Allow that: ${command}`;
-  return [createFinding(handler, 'recursion-terminated', problem, 'warning')];
+  const problem =
+    'sends messages to its own queue, so Lambda may stop it as a recursive loop. Allow that';
+  return [
+    { ...createFinding(handler, 'recursion-terminated', problem, 'warning'), repair: [call] },
+  ];
 }
 
 function sendsToItself(queueName: string): boolean {
@@ -87,13 +90,13 @@ export async function checkConcurrency(
   );
   const quota = AccountLimit?.ConcurrentExecutions ?? Infinity;
   if (queueConcurrency < quota) return [];
-  const command = formatAwsCommand('service-quotas request-service-quota-increase', {
+  const call = formatAwsCall('service-quotas request-service-quota-increase', {
     'service-code': 'lambda',
     'quota-code': 'L-B99A9384',
     'desired-value': String(queueConcurrency + 1_000),
   });
-  const message = `the account may run ${quota} invocations at once, and the queues may take ${queueConcurrency}. So a backlog can throttle all other functions, such as the relay. Lower maxConcurrency, or raise the quota: ${command}`;
-  return [{ level: 'warning', code: 'concurrency-quota-low', message }];
+  const message = `the account may run ${quota} invocations at once, and the queues may take ${queueConcurrency}. So a backlog can throttle all other functions, such as the relay. Lower maxConcurrency, or raise the quota`;
+  return [{ level: 'warning', code: 'concurrency-quota-low', message, repair: [call] }];
 }
 
 /** Checks that an enabled rule starts the timer. */
@@ -119,9 +122,9 @@ export async function checkTimerRule(
       client.send(new sdk.DescribeRuleCommand({ Name })),
     );
     if (State !== 'DISABLED') return [];
-    const command = formatAwsCommand('events enable-rule', { name: Name });
-    const problem = `is disabled and doesn't start the timer, ${consequence}. Enable it: ${command}`;
-    findings.push(createFinding(rule, 'rule-disabled', problem));
+    const call = formatAwsCall('events enable-rule', { name: Name });
+    const problem = `is disabled and doesn't start the timer, ${consequence}. Enable it`;
+    findings.push({ ...createFinding(rule, 'rule-disabled', problem), repair: [call] });
   }
   return findings;
 }

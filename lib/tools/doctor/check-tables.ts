@@ -18,7 +18,7 @@ import {
   collectFindings,
   createFinding,
   type Finding,
-  formatAwsCommand,
+  formatAwsCall,
   type Resource,
 } from './finding.ts';
 
@@ -35,40 +35,45 @@ async function checkTable(context: DoctorContext, table: Resource): Promise<read
   // The user's own tables may have any keys.
   if (!table.names.some(isBuiltInTable)) return [];
   const findProblems = table.names.includes(tables.jobs) ? findJobsTableProblems : findKeyProblems;
-  const findings = findProblems(Table).map((problem) =>
-    createFinding(table, problem.code, `${problem.text}. ${describeFix(problem, Table)}`),
-  );
+  const findings = findProblems(Table).map((problem) => {
+    const [advice, ...repair] = describeFix(problem, Table);
+    return { ...createFinding(table, problem.code, `${problem.text}. ${advice}`), repair };
+  });
   return [...findings, ...(await collectFindings([checkTimeToLive(context, table)]))];
 }
 
-function describeFix(problem: TableProblem, table: TableDescription): string {
+type Fix = readonly [advice: string, ...repair: string[]];
+
+function describeFix(problem: TableProblem, table: TableDescription): Fix {
   switch (problem.code) {
     case 'table-keys-wrong':
-      return "Recreate it, since keys can't be changed";
+      return ["Recreate it, since keys can't be changed"];
     case 'stream-off':
       return describeStreamFix(table);
     case 'index-missing':
-      return `Add it, once no other index is being built: ${formatCreateIndex(table, problem.index)}`;
+      return ['Add it, once no other index is being built', formatNewIndex(table, problem.index)];
     case 'index-keys-wrong':
     case 'index-projection-wrong':
-      return `Delete the index, and add it again: ${formatCreateIndex(table, problem.index)}`;
+      return ['Delete the index, and add it again', formatNewIndex(table, problem.index)];
     default:
       return assertNever(problem);
   }
 }
 
-function describeStreamFix({ TableName = '', StreamSpecification }: TableDescription): string {
+function describeStreamFix({ TableName = '', StreamSpecification }: TableDescription): Fix {
   const setStream = (stream: object) =>
-    formatAwsCommand('dynamodb update-table', {
+    formatAwsCall('dynamodb update-table', {
       'table-name': TableName,
       'stream-specification': stream,
     });
   const enable = setStream({ StreamEnabled: true, StreamViewType: 'NEW_IMAGE' });
-  if (!StreamSpecification?.StreamEnabled) return `Enable it: ${enable}`;
-  return `Replace the stream, and give all its readers the new ARN: ${setStream({ StreamEnabled: false })} && aws dynamodb wait table-exists --table-name ${TableName} && ${enable}`;
+  if (!StreamSpecification?.StreamEnabled) return ['Enable it', enable];
+  const advice = 'Replace the stream, and give all its readers the new ARN';
+  const wait = formatAwsCall('dynamodb wait table-exists', { 'table-name': TableName });
+  return [advice, setStream({ StreamEnabled: false }), wait, enable];
 }
 
-function formatCreateIndex(description: TableDescription, index: IndexDefinition): string {
+function formatNewIndex(description: TableDescription, index: IndexDefinition): string {
   const { key, sortKeyType } = index;
   // An on-demand table reports a capacity of 0. The index of any other table needs its own.
   const { ReadCapacityUnits, WriteCapacityUnits } = description.ProvisionedThroughput ?? {};
@@ -78,7 +83,7 @@ function formatCreateIndex(description: TableDescription, index: IndexDefinition
       ? { ProvisionedThroughput: { ReadCapacityUnits, WriteCapacityUnits } }
       : {}),
   };
-  return formatAwsCommand('dynamodb update-table', {
+  return formatAwsCall('dynamodb update-table', {
     'table-name': description.TableName ?? '',
     'attribute-definitions': [
       { AttributeName: key.pk, AttributeType: 'S' },
@@ -112,10 +117,11 @@ async function checkTimeToLive(context: DoctorContext, table: Resource): Promise
   const problem = findTimeToLiveProblem(isOn ? AttributeName : undefined);
   if (problem === undefined) return [];
 
-  const command = formatAwsCommand('dynamodb update-time-to-live', {
+  const call = formatAwsCall('dynamodb update-time-to-live', {
     'table-name': table.id,
     'time-to-live-specification': { Enabled: true, AttributeName: 'ttl' },
   });
   const fix = isOn ? 'Disable that, wait an hour, and enable it on "ttl"' : 'Enable it';
-  return [createFinding(table, 'time-to-live-off', `${problem}. ${fix}: ${command}`, 'warning')];
+  const finding = createFinding(table, 'time-to-live-off', `${problem}. ${fix}`, 'warning');
+  return [{ ...finding, repair: [call] }];
 }

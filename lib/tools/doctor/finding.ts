@@ -14,6 +14,8 @@ export interface Finding {
   readonly code: string;
   /** Says what is wrong and how to fix it. */
   readonly message: string;
+  /** Calls of the AWS CLI, without `aws`. They can hold the user's JSON, so they stay out of the text that we edit. */
+  readonly repair?: readonly string[];
 }
 
 export interface Resource {
@@ -65,8 +67,8 @@ export function toFinding(error: unknown, level: Finding['level']): Finding {
   throw error;
 }
 
-/** Formats a call of the AWS CLI for a POSIX shell. Objects become JSON. */
-export function formatAwsCommand(
+/** Formats a call of a repair for a POSIX shell. Objects become JSON. */
+export function formatAwsCall(
   operation: string,
   flags: Readonly<Record<string, string | object>>,
 ): string {
@@ -74,15 +76,15 @@ export function formatAwsCommand(
     ([name, value]) =>
       `--${name} ${quoteForShell(typeof value === 'string' ? value : JSON.stringify(value))}`,
   );
-  return `aws ${operation} ${args.join(' ')}`;
+  return `${operation} ${args.join(' ')}`;
 }
 
-/** Points a finding's calls of the AWS CLI at what was checked. That program knows neither our options nor `.env`. */
-export function aimRepairs(finding: Finding, region: string, endpoint?: string): Finding {
+/** Joins the calls of a repair, and points them at what was checked. `aws` knows neither our options nor `.env`. */
+export function formatRepair(calls: readonly string[], region: string, endpoint?: string): string {
   const flags = ['--region', region, ...(endpoint ? ['--endpoint-url', endpoint] : [])];
   const aws = ['aws', ...flags.map(quoteForShell)].join(' ');
-  let message = finding.message.replace(/(?<=: |&& )aws(?= )/g, () => aws);
-  const sqsOnAws = /(?<=--queue-url )https:\/\/sqs\.[\w-]+\.amazonaws\.[\w.]+/;
-  if (endpoint) message = message.replace(sqsOnAws, quoteForShell(new URL(endpoint).origin));
-  return { ...finding, message };
+  const sqsOnAws = /(?<=^sqs \S+ --queue-url )https:\/\/sqs\.[\w-]+\.amazonaws\.[\w.]+/;
+  const aim = (call: string) =>
+    endpoint ? call.replace(sqsOnAws, quoteForShell(new URL(endpoint).origin)) : call;
+  return calls.map((call) => `${aws} ${aim(call)}`).join(' && ');
 }

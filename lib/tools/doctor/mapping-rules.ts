@@ -19,17 +19,17 @@ export function checkMappingSettings(
   const consequence = isForQueue
     ? "Lambda doesn't poll its queue"
     : 'the relay does not run, and events and jobs wait minutes for the timer';
-  const errors: Problems = {
-    'mapping-disabled':
-      !['Enabled', 'Creating', 'Enabling', 'Updating'].includes(State) &&
-      `is ${State}${reason}, so ${consequence}. Enable it: aws lambda update-event-source-mapping --uuid ${resource.id} --enabled`,
-    ...(isForQueue
-      ? findQueueMappingErrors(mapping, resource)
-      : findStreamMappingErrors(mapping, jobsStreamArn)),
-  };
+  const errors = isForQueue
+    ? findQueueMappingErrors(mapping, resource)
+    : findStreamMappingErrors(mapping, jobsStreamArn);
   const findings = Object.entries(errors).flatMap(([code, problem]) =>
     problem ? createFinding(resource, code, problem) : [],
   );
+  if (!['Enabled', 'Creating', 'Enabling', 'Updating'].includes(State)) {
+    const problem = `is ${State}${reason}, so ${consequence}. Enable it`;
+    const call = `lambda update-event-source-mapping --uuid ${resource.id} --enabled`;
+    findings.unshift({ ...createFinding(resource, 'mapping-disabled', problem), repair: [call] });
+  }
   if (!/^PROBLEM/i.test(LastProcessingResult)) return findings;
   const problem = `finished its last batch with "${LastProcessingResult}". Check the log of its function`;
   return [...findings, createFinding(resource, 'mapping-last-batch-failed', problem, 'warning')];

@@ -12,7 +12,7 @@ import {
   type QueueReader,
   queueAttributes,
 } from '../../core/resources/queue-rules.ts';
-import { createFinding, type Finding, formatAwsCommand, type Resource } from './finding.ts';
+import { createFinding, type Finding, formatAwsCall, type Resource } from './finding.ts';
 import { addDelivery, allowsDelivery, type Delivery } from './policies.ts';
 
 interface Problem {
@@ -139,11 +139,11 @@ export function checkSubscribedQueue(
 
 function report(queue: Resource, problems: readonly Problem[]): readonly Finding[] {
   return problems.map(({ code, text, fix, level }) => {
-    const command = formatAwsCommand('sqs set-queue-attributes', {
+    const call = formatAwsCall('sqs set-queue-attributes', {
       'queue-url': formatQueueUrl(queue.id),
       attributes: fix,
     });
-    return createFinding(queue, code, `${text}: ${command}`, level);
+    return { ...createFinding(queue, code, text, level), repair: [call] };
   });
 }
 

@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { S3 } from '@aws-sdk/client-s3';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   createDeployment,
@@ -8,7 +9,7 @@ import {
   queueMappingSettings,
   type TestDeployment,
 } from '../../aws/support/deployment.ts';
-import { createFifoQueue, readQueueArn } from '../../aws/support/queues.ts';
+import { createFifoQueue, readQueueArn, uniqueName } from '../../aws/support/queues.ts';
 import {
   deploymentEnv,
   emulatorEndpoint,
@@ -147,6 +148,29 @@ describe('lanekeeper doctor for a stack', () => {
       `: aws --region ${region} --endpoint-url ${emulatorEndpoint} sqs set-queue-attributes --queue-url ${emulatorEndpoint}/${account}/${name} `,
     );
     expect(stdout).not.toContain('amazonaws.com');
+  });
+
+  it.each([
+    'lanekeeper cleanup',
+    'owner: aws team',
+    '--queue-url https://sqs.eu-west-1.amazonaws.com/1/q',
+  ])('keeps the name of the lifecycle rule "%s" in a repair', async (ID) => {
+    const s3 = new S3({ forcePathStyle: true });
+    const Bucket = uniqueName();
+    const rule = {
+      ID,
+      Status: 'Enabled',
+      Filter: { Prefix: '' },
+      Expiration: { Days: 1 },
+    } as const;
+    await s3.createBucket({ Bucket });
+    await s3.putBucketLifecycleConfiguration({ Bucket, LifecycleConfiguration: { Rules: [rule] } });
+    const env = deploymentEnv({ ...deployment.settings, bucket: Bucket });
+
+    const { stdout } = await doctor(['--endpoint', emulatorEndpoint], env);
+
+    expect(stdout).toContain(`has the lifecycle rule "${ID}"`);
+    expect(stdout).toContain(`"ID":"${ID}"`);
   });
 
   it('reports malformed mappings once', async () => {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { commands } from '../../../lib/tools/cli/commands.ts';
 import { findProgram } from '../../../lib/tools/cli/program.ts';
 import { createApi } from '../../../lib/tools/console/routes.ts';
-import { aimRepairs } from '../../../lib/tools/doctor/finding.ts';
+import { formatRepair } from '../../../lib/tools/doctor/finding.ts';
 import { completeCommands, formatCommand } from '../../../lib/tools/operations/action.ts';
 import { quoteForShell } from '../../../lib/tools/operations/format.ts';
 import { runCli } from '../../support/cli.ts';
@@ -136,10 +136,9 @@ describe('--config', () => {
 describe('a repair of doctor on AWS', () => {
   it('names the region in each of its commands, and keeps the URL of its queue', () => {
     const call = 'sqs a --queue-url https://sqs.eu-west-1.amazonaws.com/1/q';
-    const message = `Change that: aws ${call} && aws sqs b`;
 
-    expect(aimRepairs({ level: 'error', code: 'a', message }, 'eu-west-1').message).toBe(
-      `Change that: aws --region eu-west-1 ${call} && aws --region eu-west-1 sqs b`,
+    expect(formatRepair([call, 'sqs b'], 'eu-west-1')).toBe(
+      `aws --region eu-west-1 ${call} && aws --region eu-west-1 sqs b`,
     );
   });
 });

@@ -38,7 +38,7 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
       ...resources.settings,
       tables: { ...resources.settings.tables, jobs: TableName },
     });
-    return { name: TableName, failures: failures.map(({ code, message }) => ({ code, message })) };
+    return { name: TableName, failures: failures.map(({ level, ...finding }) => finding) };
   }
 
   async function createQueue(Attributes: Record<string, string>): Promise<string> {
@@ -63,7 +63,10 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
     expect(failures).toEqual([
       {
         code: 'stream-off',
-        message: `the table "${name}" (configured as "jobs") has no stream, so events and jobs would wait minutes for the timer. Enable it: aws dynamodb update-table --table-name ${name} --stream-specification '{"StreamEnabled":true,"StreamViewType":"NEW_IMAGE"}'`,
+        message: `the table "${name}" (configured as "jobs") has no stream, so events and jobs would wait minutes for the timer. Enable it`,
+        repair: [
+          `dynamodb update-table --table-name ${name} --stream-specification '{"StreamEnabled":true,"StreamViewType":"NEW_IMAGE"}'`,
+        ],
       },
     ]);
   });

@@ -139,7 +139,7 @@ describe('the doctor’s check of the account’s concurrency', () => {
       {
         level: 'warning',
         code: 'concurrency-quota-low',
-        message: expect.stringContaining('L-B99A9384'),
+        repair: [expect.stringContaining('L-B99A9384')],
       },
     ]);
   });
@@ -156,9 +156,11 @@ describe('the doctor’s check of the size of messages', () => {
     expect(await listFindings(await addReader('job-count', url))).toMatchObject(
       [url, QueueUrl].map((queue) => ({
         code: 'queue-messages-small',
-        message: expect.stringContaining(
-          `${queue.split('/').at(-1)} --attributes '{"MaximumMessageSize":"1048576"}'`,
-        ),
+        repair: [
+          expect.stringContaining(
+            `${queue.split('/').at(-1)} --attributes '{"MaximumMessageSize":"1048576"}'`,
+          ),
+        ],
       })),
     );
   });

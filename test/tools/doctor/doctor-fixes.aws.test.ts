@@ -22,9 +22,9 @@ const sqs = new SQS({ useQueueUrlAsEndpoint: false });
 const clients = { sqs, dynamodb: new DynamoDB({}), s3api: new S3({ forcePathStyle: true }) };
 const { name, settings } = await createDeployment();
 
-/** Lets a shell split the command at the end of a message, and sends the request that the AWS CLI would. */
-async function runCommand(message: string): Promise<void> {
-  const script = `printf '%s\\n' ${message.split(': aws ')[1]}`;
+/** Lets a shell split a call of a repair, and sends the request that the AWS CLI would. */
+async function runCommand(call: string): Promise<void> {
+  const script = `printf '%s\\n' ${call}`;
   const [service = '', operation = '', ...args] = execFileSync('sh', ['-c', script], {
     encoding: 'utf8',
   })
@@ -46,7 +46,7 @@ async function fixErrors(changes: DoctorSettings) {
       ({ level }) => level === 'error',
     );
   const errors = await findErrors();
-  for (const { message } of errors) await runCommand(message);
+  for (const call of errors.flatMap(({ repair = [] }) => repair)) await runCommand(call);
   return { before: errors.map(({ code }) => code), after: await findErrors() };
 }
 
@@ -74,7 +74,7 @@ describe('the commands that the doctor prints', () => {
     });
     const { findings } = await runDoctor({ ...settings, ...changes });
     expect(findings).toMatchObject([{ level: 'warning', code: 'time-to-live-off' }]);
-    await runCommand(findings[0]?.message ?? '');
+    await runCommand(findings[0]?.repair?.[0] ?? '');
     expect((await runDoctor({ ...settings, ...changes })).findings).toEqual([]);
   });
 

@@ -88,7 +88,7 @@ describe('the doctor', () => {
     await putRule(name, 'ENABLED');
 
     expect(findings).toMatchObject([
-      { code: 'rule-disabled', message: expect.stringContaining(`enable-rule --name ${name}`) },
+      { code: 'rule-disabled', repair: [`events enable-rule --name ${name}`] },
     ]);
   });
 
@@ -121,7 +121,8 @@ describe('the doctor', () => {
     expect((await runDoctor(withMapping('relay', id))).findings).toMatchObject([
       {
         code: 'mapping-disabled',
-        message: expect.stringMatching(`the relay does not run.* --uuid ${id} --enabled`),
+        message: expect.stringContaining('the relay does not run'),
+        repair: [expect.stringContaining(`--uuid ${id} --enabled`)],
       },
       { code: 'stream-changed' },
     ]);
@@ -140,7 +141,7 @@ describe('the doctor', () => {
       {
         level: 'warning',
         code: 'recursion-terminated',
-        message: expect.stringContaining(`--function-name ${FunctionName} --recursive-loop Allow`),
+        repair: [expect.stringContaining(`--function-name ${FunctionName} --recursive-loop Allow`)],
       },
     ]);
     expect(await findCodes(withMapping('orders', id))).toEqual([]);

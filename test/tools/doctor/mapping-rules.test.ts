@@ -37,13 +37,7 @@ const withFilters = (...patterns: readonly unknown[]) => ({
 type Change = Partial<EventSourceMappingConfiguration>;
 
 const commonCases: readonly (readonly [string, Change, string, string, string])[] = [
-  [
-    'is disabled',
-    { State: 'Disabled' },
-    'error',
-    'mapping-disabled',
-    '. Enable it: aws lambda update-event-source-mapping --uuid id --enabled',
-  ],
+  ['is disabled', { State: 'Disabled' }, 'error', 'mapping-disabled', '. Enable it'],
   ['is being disabled', { State: 'Disabling' }, 'error', 'mapping-disabled', 'is Disabling ('],
   [
     'failed its last batch',
@@ -57,6 +51,12 @@ const commonCases: readonly (readonly [string, Change, string, string, string])[
 describe('a mapping of a queue', () => {
   it('passes with the settings of the CDK constructs', () => {
     expect(check(queueMapping)).toEqual([]);
+  });
+
+  it('gets the command that enables it', () => {
+    expect(check({ ...queueMapping, State: 'Disabled' })[0]?.repair).toEqual([
+      'lambda update-event-source-mapping --uuid id --enabled',
+    ]);
   });
 
   it.each<readonly [string, Change, string, string, string]>([
@@ -76,7 +76,7 @@ describe('a mapping of a queue', () => {
       'has the filter {"body":["a"]}, so Lambda deletes every message that doesn\'t match. Remove the filter',
     ],
   ])('is reported with a fix if it %s', (_, change, level, code, excerpt) => {
-    expect(check({ ...queueMapping, ...change })).toEqual([
+    expect(check({ ...queueMapping, ...change })).toMatchObject([
       { level, code, message: expect.stringContaining(excerpt) },
     ]);
     expect(check({ ...queueMapping, ...change })[0]?.message).toMatch(
@@ -124,7 +124,7 @@ describe('a mapping of a stream', () => {
       `has the filter invalid, which may hide work from the relay. Set it to ${relayFilter}`,
     ],
   ])('is reported with a fix if it %s', (_, change, level, code, excerpt) => {
-    expect(check({ ...streamMapping, ...change })).toEqual([
+    expect(check({ ...streamMapping, ...change })).toMatchObject([
       { level, code, message: expect.stringContaining(excerpt) },
     ]);
   });

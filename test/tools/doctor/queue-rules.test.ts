@@ -13,7 +13,7 @@ const queue = {
   names: ['work'],
 } as const;
 const command =
-  'aws sqs set-queue-attributes --queue-url https://sqs.eu-west-1.amazonaws.com/123456789012/work.fifo --attributes';
+  'sqs set-queue-attributes --queue-url https://sqs.eu-west-1.amazonaws.com/123456789012/work.fifo --attributes';
 const redrivePolicy = (deadLetterTargetArn: string) =>
   JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 1_000 });
 
@@ -31,15 +31,22 @@ describe('the source queue of a function', () => {
       ...checkDeadLetterQueue(toAttributes(given.deadLetters), queue, attributes, { kind }),
     ];
 
-    expect(findings.filter(({ level }) => level === 'error')).toMatchObject(
-      problem ? [{ message: expect.stringMatching(problem.pattern) }] : [],
+    const errors = findings.filter(({ level }) => level === 'error');
+    expect(errors.map(({ message, repair }) => `${message}: ${repair}`)).toEqual(
+      problem ? [expect.stringMatching(problem.pattern)] : [],
     );
   });
 
   it.each([
     [
       9,
-      [{ level: 'warning', message: expect.stringMatching(/of only 9.*maxReceiveCount\\":10\}/) }],
+      [
+        {
+          level: 'warning',
+          message: expect.stringContaining('of only 9'),
+          repair: [expect.stringContaining('maxReceiveCount\\":10}')],
+        },
+      ],
     ],
     [10, []],
   ])('of a fifoHandler gets a warning below ten receives: %d', (maxReceiveCount, findings) => {
@@ -54,7 +61,10 @@ describe('the source queue of a function', () => {
     const attributes = { ...correct, VisibilityTimeout: '3600', MessageRetentionPeriod: '345600' };
 
     expect(checkSourceQueue(attributes, queue, { kind: 'fifo-handler' })).toMatchObject([
-      { message: expect.stringMatching(/take 3600000 s.*maxReceiveCount\\":95\}/) },
+      {
+        message: expect.stringContaining('take 3600000 s'),
+        repair: [expect.stringContaining('maxReceiveCount\\":95}')],
+      },
     ]);
   });
 
@@ -68,7 +78,7 @@ describe('the source queue of a function', () => {
 
     expect(check('dead.fifo')).toEqual([]);
     expect(check('other.fifo')).toMatchObject([
-      { code: 'queue-dead-letters-differ', message: expect.stringContaining(fix) },
+      { code: 'queue-dead-letters-differ', repair: [expect.stringContaining(fix)] },
     ]);
   });
 
@@ -95,10 +105,10 @@ describe('the source queue of a function', () => {
       fix: newPolicy,
     },
   ])('is reported with a fix if it $problem', ({ change, code, problem, fix }) => {
-    const message = `the queue "${queue.id}" (configured as "work") ${problem}: ${command} '${JSON.stringify(fix)}'`;
+    const message = `the queue "${queue.id}" (configured as "work") ${problem}`;
 
     expect(checkSourceQueue({ ...correct, ...change }, queue, reader)).toEqual([
-      { level: 'error', code, message },
+      { level: 'error', code, message, repair: [`${command} '${JSON.stringify(fix)}'`] },
     ]);
   });
 });
