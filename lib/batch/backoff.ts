@@ -22,7 +22,7 @@ export interface Backoff {
   readonly '~chooseDelay': (receiveCount: number) => Duration;
   /**
    * Returns the client that sets the delays. It is part of the setting, so only a handler with a `backoff` bundles the
-   * AWS SDK.
+   * AWS SDK. @hidden
    */
   readonly '~findVisibility': (lambdaContext: Context) => Visibility;
 }

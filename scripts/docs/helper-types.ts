@@ -53,8 +53,12 @@ function addHelperTypes(context: Context): void {
 
 /** TypeDoc has done this before we added the helper types, which can have internal fields too. */
 function removeInternals(project: ProjectReflection): void {
-  for (const reflection of Object.values(project.reflections))
-    if (reflection.comment?.hasModifier('@internal')) project.removeReflection(reflection);
+  for (const reflection of Object.values(project.reflections)) {
+    const { comment, parent } = reflection;
+    if (!comment?.hasModifier('@internal') && !comment?.hasModifier('@hidden')) continue;
+    // The comment of a method belongs to its signature.
+    project.removeReflection(reflection.isSignature() && parent ? parent : reflection);
+  }
 }
 
 function listBrokenReferences(project: ProjectReflection): readonly ReferenceType[] {

@@ -1,6 +1,3 @@
-/**
- * How `onAws()` reaches a running `lanekeeper dev`. You never import it yourself.
- * @module lanekeeper/dev-client
- */
+// How `onAws()` reaches a running `lanekeeper dev`. This entry point is not public, and can change in any release.
 
 export { openDevPorts } from './ports.ts';

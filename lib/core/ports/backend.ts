@@ -14,24 +14,30 @@ import type { Visibility } from './visibility.ts';
  *
  * Each part is created when it is first read. A handler reads the parts that it needs at start, so a missing setting
  * fails before the first message.
+ *
+ * Pass it on, and don't implement it. Only `clock`, `random`, `observe` and `bucket.open` are public. The other parts
+ * bypass the fencing, and can change in any release.
  */
 export interface Backend {
+  /** @hidden */
   readonly store: Store;
   readonly bucket: Bucket;
+  /** @hidden */
   readonly sender: Sender;
+  /** @hidden */
   readonly visibility: Visibility;
   readonly clock: Clock;
   readonly random: Random;
   readonly observe: Observer;
-  /** Makes another observer write the metrics that alarms need, as `observe` does. */
+  /** Makes another observer write the metrics that alarms need, as `observe` does. @hidden */
   readonly withMetrics?: ((observe: Observer) => Observer) | undefined;
-  /** The limits of the function and its queue, if they are known. */
+  /** The limits of the function and its queue, if they are known. @hidden */
   readonly functionLimits?: FunctionLimits | undefined;
   /** Returns how long a queue keeps its messages. Only `onAws` sets this. @internal */
   readonly readRetention?: ((queueArn: string) => Promise<Duration>) | undefined;
   /** Returns the newest open environment of `startLocal`, which clients then use. Only `onAws` sets this. @internal */
   readonly findLocal?: (() => OpenLocal | undefined) | undefined;
-  /** Tells the relay, the timer and the cleanup about the deployed jobs, since they load no definitions. */
+  /** Tells the relay, the timer and the cleanup about the deployed jobs, since they load no definitions. @hidden */
   readonly readDeployedJobs?: (() => Promise<DeployedJobs>) | undefined;
 }
 
