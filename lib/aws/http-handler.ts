@@ -45,7 +45,7 @@ export class HttpHandler extends NodeHttpHandler {
     const size = Number(request.headers['content-length'] ?? 0);
     const upload = size > chunkSize ? streamBody(request.body) : undefined;
     const timeout = new AbortController();
-    const stopWatching = watchProgress({
+    const stopWatching = watchProgress(request.hostname, {
       measure: () => upload?.countSentBytes(),
       getTimeout: () => this.#getRequestTimeout(),
       onTimeout: (error) => timeout.abort(error),
@@ -57,7 +57,7 @@ export class HttpHandler extends NodeHttpHandler {
         { ...request, body: upload?.stream ?? request.body } as typeof request,
         { ...options, abortSignal: timeout.signal },
       );
-      watchResponse(result.response.body, this.#timeouts.response);
+      watchResponse(request.hostname, result.response.body, this.#timeouts.response);
       return result;
     } catch (error) {
       throw timeout.signal.reason ?? error;
@@ -85,9 +85,9 @@ function streamBody(body: string | Uint8Array) {
   return { stream, countSentBytes: () => offset };
 }
 
-function watchResponse(body: IncomingMessage, timeout: Duration): void {
+function watchResponse(host: string, body: IncomingMessage, timeout: Duration): void {
   if (body.complete) return;
-  const stopWatching = watchProgress({
+  const stopWatching = watchProgress(host, {
     measure: () => body.socket?.bytesRead,
     // A download pauses while its reader is busy. That is no fault of the network.
     isPaused: () => body.complete || body.readableLength > 0,
@@ -106,12 +106,12 @@ interface Watch {
 }
 
 /**
- * Returns a function that stops watching.
+ * Returns a function that stops watching. The error names the host, which on AWS shows the service and its region.
  *
  * It counts its checks instead of reading a clock. While the user's code blocks the event loop, we can neither send a
  * request nor see its response, and that time must not count against the request.
  */
-function watchProgress({ measure, isPaused, getTimeout, onTimeout }: Watch): () => void {
+function watchProgress(host: string, { measure, isPaused, getTimeout, onTimeout }: Watch) {
   let last = measure();
   let idleTime = 0;
   let timeout = getTimeout();
@@ -123,7 +123,7 @@ function watchProgress({ measure, isPaused, getTimeout, onTimeout }: Watch): () 
     timeout = Math.max(timeout, getTimeout());
     if (idleTime < timeout) return;
     clearInterval(timer);
-    const error = new Error(`a request to AWS made no progress for ${idleTime} ms`);
+    const error = new Error(`a request to ${host} made no progress for ${idleTime} ms`);
     // The SDK retries an error with this name.
     onTimeout(Object.assign(error, { name: 'TimeoutError', code: 'ETIMEDOUT' }));
   }, checkInterval).unref();

@@ -78,6 +78,7 @@ describe.concurrent('a transfer with S3', () => {
 
     await expect(buffer(openBucket(server.url).open('a'))).rejects.toMatchObject({
       name: 'TimeoutError',
+      message: expect.stringContaining('a request to 127.0.0.1 made no progress'),
     });
   });
 
