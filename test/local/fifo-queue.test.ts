@@ -246,6 +246,17 @@ describe('a dead-letter queue', () => {
     ]);
   });
 
+  it('keeps the time at which a message was sent', () => {
+    const { dead, live, clock } = createQueuePair(1);
+    const SentTimestamp = String(clock.now());
+    live.send('A1');
+    live.bodies();
+    advanceSync(clock, days(4));
+    live.bodies();
+
+    expect(dead.queue.receive(1, minutes(1))).toMatchObject([{ attributes: { SentTimestamp } }]);
+  });
+
   it('keeps message groups and their order', () => {
     const { dead, live, clock } = createQueuePair(1);
     live.send('A1', 'B1', 'A2');

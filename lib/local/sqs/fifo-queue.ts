@@ -48,8 +48,8 @@ export class MemoryQueue {
   readonly #cancelAlarms = new Map<string, () => void>();
   #lastSequence = 0;
   #isPaused = false;
-  /** No message was sent before this time, so most receives can skip the search for expired messages. */
-  #oldestSentAt = Number.POSITIVE_INFINITY;
+  /** No message's retention began before this time, so most receives can skip the search for expired messages. */
+  #oldestRetainedSince = Number.POSITIVE_INFINITY;
 
   constructor(settings: MemoryQueueSettings) {
     this.name = settings.name;
@@ -69,7 +69,8 @@ export class MemoryQueue {
     const { clock, random } = this.#settings;
     const id = random.ulid();
     if (this.isFifo) this.#deduplication.add(message, id);
-    this.#append({ ...message, id, receiveCount: 0, sentAt: clock.now() });
+    const sentAt = clock.now();
+    this.#append({ ...message, id, receiveCount: 0, sentAt, retainedSince: sentAt });
     return { messageId: id };
   }
 
@@ -117,17 +118,17 @@ export class MemoryQueue {
     return message;
   }
 
-  /** Appends a message from another queue. It keeps its id, and only a FIFO queue restarts its retention. */
+  /** Appends a message from another queue. It keeps its id and `sentAt`, and only a FIFO queue restarts its retention. */
   acceptRedrive(message: StoredMessage): void {
-    const { id, body, group, attributes, traceHeader, receiveCount } = message;
-    const sentAt = this.isFifo ? this.#settings.clock.now() : message.sentAt;
+    const { id, body, group, attributes, traceHeader, receiveCount, sentAt } = message;
+    const retainedSince = this.isFifo ? this.#settings.clock.now() : sentAt;
     const content = {
       body,
       group,
       ...(attributes && { attributes }),
       ...(traceHeader && { traceHeader }),
     };
-    this.#append({ ...content, id, dedupId: id, receiveCount, sentAt });
+    this.#append({ ...content, id, dedupId: id, receiveCount, sentAt, retainedSince });
   }
 
   /** Returns all messages in order, including those in flight. */
@@ -184,7 +185,7 @@ export class MemoryQueue {
     this.#groups.add(this.#getGroupKey(message), message);
     const { delay = zero } = message;
     if (delay > 0) this.#setVisibleAt(message, addDuration(message.visibleAt, delay));
-    this.#oldestSentAt = Math.min(this.#oldestSentAt, message.sentAt);
+    this.#oldestRetainedSince = Math.min(this.#oldestRetainedSince, message.retainedSince);
     this.#notifyListeners();
   }
 
@@ -195,12 +196,12 @@ export class MemoryQueue {
 
   #removeExpired(): void {
     const cutoff = this.#settings.clock.now() - retention;
-    if (this.#oldestSentAt > cutoff) return;
-    this.#oldestSentAt = Number.POSITIVE_INFINITY;
+    if (this.#oldestRetainedSince > cutoff) return;
+    this.#oldestRetainedSince = Number.POSITIVE_INFINITY;
     const countBefore = this.#messages.size;
-    for (const { id, sentAt } of this.#messages.values()) {
-      if (sentAt <= cutoff) this.remove(id);
-      else this.#oldestSentAt = Math.min(this.#oldestSentAt, sentAt);
+    for (const { id, retainedSince } of this.#messages.values()) {
+      if (retainedSince <= cutoff) this.remove(id);
+      else this.#oldestRetainedSince = Math.min(this.#oldestRetainedSince, retainedSince);
     }
     if (this.#messages.size < countBefore) this.#notifyListeners();
   }

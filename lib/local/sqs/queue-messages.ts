@@ -31,6 +31,7 @@ export interface StoredMessage extends MessageInput {
   readonly id: string;
   readonly sequenceNumber: string;
   readonly sentAt: Instant;
+  readonly retainedSince: Instant;
   receiveCount: number;
   firstReceivedAt?: Instant;
   /** The time and handle of the last receive. */
