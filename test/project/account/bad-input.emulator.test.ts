@@ -110,6 +110,7 @@ describe('the report', () => {
   it("keeps the script's errors apart, without the account or the person", async () => {
     const report = formatReport({
       name: 'lanekeeper-test-0a1b2c',
+      commit: 'an unknown commit',
       account: { id: accountId, region: 'eu-west-1', concurrency: 1_000 },
       duration: 0,
       results: [await judgeError(new Error(denial))],

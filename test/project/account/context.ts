@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { onAws } from '../../../lib/aws/index.ts';
 import { createJobs, type Job } from '../../../lib/index.ts';
 import { readStackResources } from '../../../lib/tools/operations/aws/stack-outputs.ts';
-import { type Act, type fragile, log, type task } from './app/definitions.ts';
+import { type Act, counts, type fragile, log, type task } from './app/definitions.ts';
 import { isTimeout, outlast, waitFor } from './assumption.ts';
 import { isDenial } from './clients.ts';
 import { runNode, takeLastLines } from './process.ts';
@@ -17,7 +17,11 @@ export async function connect(run: Run) {
   const outputs = await readOutputs(run);
   const { resources } = await readStackResources(run.name, {});
   const { bucket, targets, jobs = {} } = resources;
-  const tables = { ...resources.tables, [log.name]: outputs.LogTable };
+  const tables = {
+    ...resources.tables,
+    [log.name]: outputs.LogTable,
+    [counts.name]: outputs.CountsTable,
+  };
   const backend = onAws({ tables, bucket, targets, jobs, observe() {} });
   return { ...run, outputs, resources, backend, jobs: createJobs(backend) };
 }

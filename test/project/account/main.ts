@@ -12,7 +12,7 @@ import { createClients, formatError, isOnEmulator } from './clients.ts';
 import { connect } from './context.ts';
 import { readErrorLines } from './logs.ts';
 import { type Account, checkEnvironment, inspectAccount, readIdentity } from './preflight.ts';
-import { formatCounts, formatLeftovers, formatReport } from './report.ts';
+import { describeCommit, formatCounts, formatLeftovers, formatReport } from './report.ts';
 import { deployStack, fullConcurrency, hasSmallQuota, type Run } from './stack.ts';
 
 try {
@@ -81,7 +81,8 @@ function catchInterruptions(name: string): AbortSignal {
 }
 
 async function runTest(run: Run): Promise<number> {
-  const { account } = run;
+  const { name, account } = run;
+  const commit = describeCommit();
   const startedAt = Date.now();
   const results: Result[] = [];
   const errors: string[] = [];
@@ -104,7 +105,7 @@ async function runTest(run: Run): Promise<number> {
   const all = addMissingResults(results, wasInterrupted);
   const file = `reports/${run.name}.md`;
   mkdirSync('reports', { recursive: true });
-  const outcome = { name: run.name, account, duration, results: all, errors, errorLines, left };
+  const outcome = { name, commit, account, duration, results: all, errors, errorLines, left };
   writeFileSync(file, formatReport(outcome));
   for (const error of errors) console.log(`error  ${error}`);
   console.log(

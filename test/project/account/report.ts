@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { formatSeconds, type Result } from './assumption.ts';
 import { isOnEmulator } from './clients.ts';
@@ -6,6 +7,8 @@ import type { Account } from './preflight.ts';
 
 export interface Outcome {
   readonly name: string;
+  /** The code that was tested, from {@link describeCommit}. */
+  readonly commit: string;
   readonly account: Account;
   /** In milliseconds. */
   readonly duration: number;
@@ -17,9 +20,16 @@ export interface Outcome {
   readonly left: readonly string[];
 }
 
+/** A copy from an archive has no history, and its report is still of use. */
+export function describeCommit(): string {
+  const args = ['describe', '--always', '--exclude=*', '--abbrev=12', '--dirty= with changes'];
+  const { status, stdout } = spawnSync('git', args, { encoding: 'utf8' });
+  return status === 0 ? `commit ${stdout.trim()}` : 'an unknown commit';
+}
+
 /** Returns Markdown that a person can publish. */
 export function formatReport(outcome: Outcome): string {
-  const { name, account, duration, results, errors, errorLines, left } = outcome;
+  const { name, commit, account, duration, results, errors, errorLines, left } = outcome;
   const emulator = process.env['LANEKEEPER_EMULATOR'];
   const formatSection = (title: string, kind: Result['kind'], more: readonly string[] = []) => {
     const items = [...results.filter((result) => result.kind === kind).map(formatResult), ...more];
@@ -27,7 +37,7 @@ export function formatReport(outcome: Outcome): string {
   };
   const parts = [
     `# lanekeeper on ${emulator ? `${emulator}, which is not AWS` : 'AWS'}`,
-    `${new Date().toISOString().slice(0, 10)}, ${account.region}, a quota of ${account.concurrency} invocations at once. The test took ${formatSeconds(duration)}.`,
+    `${new Date().toISOString().slice(0, 10)}, ${commit}, ${account.region}, a quota of ${account.concurrency} invocations at once. The test took ${formatSeconds(duration)}.`,
     formatCounts(outcome),
     formatSection('Failed', 'failed'),
     formatSection(

@@ -63,11 +63,12 @@ describe('npm run test:aws on MiniStack', { timeout: 1_200_000 }, () => {
       expect.arrayContaining(['alarm-topic', 'children', 'faults', 'redrive', 'update']),
     );
     expect(report.list('Passed')).toEqual(
-      expect.arrayContaining(['caller', 'schedule', 'cleanup']),
+      expect.arrayContaining(['caller', 'file-link', 'row-missing', 'schedule', 'cleanup']),
     );
     expect(report.list('Not checked')).toEqual(
       expect.arrayContaining(['alarm-fires', 'time-to-live']),
     );
+    expect(report.text).toMatch(/, commit [\da-f]{12}\b/);
     expect(report.text).not.toContain('000000000000');
     expect([code, await listResources(name)]).toEqual([1, []]);
   });

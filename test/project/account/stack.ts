@@ -16,10 +16,12 @@ export type Outputs = Readonly<
   Record<
     | 'AlarmQueueUrl'
     | 'CallerFunction'
+    | 'CountsTable'
     | 'DeadLettersUrl'
     | 'LogTable'
     | 'CleanupFunction'
     | 'OverrunQueueUrl'
+    | 'ReaderFunction'
     | 'WorkerFunction'
     | 'WorkerRole',
     string

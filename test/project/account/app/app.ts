@@ -89,6 +89,10 @@ const createFunction = (id: string, file: string, timeout: Duration) =>
 
 const caller = createFunction('Caller', 'caller.ts', Duration.minutes(1));
 lanekeeper.grantSubmit(caller, ['task']);
+lanekeeper.grantReadTables(caller, ['log']);
+
+const reader = createFunction('Reader', 'reader.ts', Duration.minutes(1));
+lanekeeper.grantReadFiles(reader, ['task']);
 
 const overrun = createFunction('Overrun', 'overrun.ts', Duration.seconds(20));
 const overrunQueue = new sqs.Queue(stack, 'OverrunQueue', { fifo: true });
@@ -124,10 +128,12 @@ deadLetters.addToResourcePolicy(
 const outputs: Outputs = {
   AlarmQueueUrl: alarmQueue.queueUrl,
   CallerFunction: caller.functionName,
+  CountsTable: lanekeeper.table('counts').tableName,
   DeadLettersUrl: deadLetters.queueUrl,
   LogTable: lanekeeper.table('log').tableName,
   CleanupFunction: lanekeeper.function('cleanup').functionName,
   OverrunQueueUrl: overrunQueue.queueUrl,
+  ReaderFunction: reader.functionName,
   WorkerFunction: worker.functionName,
   WorkerRole: role.roleArn,
 };

@@ -128,6 +128,23 @@ export const scheduled = defineJob({
   async run() {},
 });
 
+/** An update that only adds to `count` can't create a row, because the row would have no `owner`. */
+export const counts = defineTable({
+  name: 'counts',
+  item: v.object({ id: v.string(), owner: v.string(), count: v.number() }),
+  partitionKey: 'id',
+});
+
+export const counter = defineJob({
+  name: 'counter',
+  input: v.null(),
+  retry: { maxAttempts: 1 },
+  uses: [counts],
+  sharedQueue: 'family',
+  run: async (job) =>
+    job.complete({ writes: [{ update: counts, key: { id: job.key }, add: { count: 1 } }] }),
+});
+
 export const listener = defineConsumer({
   name: 'listener',
   events: [task, fragile, parent],

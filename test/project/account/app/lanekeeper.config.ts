@@ -1,8 +1,17 @@
 import { defineConfig } from '../../../../lib/index.ts';
-import { child, fragile, listener, orders, parent, scheduled, task } from './definitions.ts';
+import {
+  child,
+  counter,
+  fragile,
+  listener,
+  orders,
+  parent,
+  scheduled,
+  task,
+} from './definitions.ts';
 
 export default defineConfig({
-  jobs: [task, fragile, parent, child, scheduled],
+  jobs: [task, fragile, parent, child, scheduled, counter],
   queues: [orders],
   consumers: [listener],
 });

@@ -9,6 +9,7 @@ import { days, minutes, seconds } from '../../../../lib/index.ts';
 import { listDueKeys } from '../../../../lib/jobs/engine/due.ts';
 import type { SweepReport } from '../../../../lib/jobs/maintenance/sweeper.ts';
 import { jobRowKey, readJobRow } from '../../../../lib/jobs/row/job-row.ts';
+import { findUnpublished } from '../../../../lib/tools/operations/events.ts';
 import { scheduled, task } from '../app/definitions.ts';
 import { type Assumption, waitFor } from '../assumption.ts';
 import { isDenial, isOnEmulator } from '../clients.ts';
@@ -35,15 +36,51 @@ export const roles: readonly Assumption[] = [
   },
   {
     id: 'caller',
-    claim: '`grantSubmit` lets a function submit, read, list, notify and cancel its jobs',
+    claim:
+      '`grantSubmit` lets a function submit, read, list, notify, cancel and erase its jobs and read their inputs, and `grantReadTables` lets it use `createTables`',
     source,
     code: 'lib/infra/callers/callers.ts',
     method: 'Invokes a function that does so, with an input that goes to the bucket',
     async check(context) {
-      await invoke(context, context.outputs.CallerFunction);
+      const [finished = ''] = await submitGroup(context, task, 'erased', ['note']);
+      const { id } = await waitForSuccess(context, task, finished);
+      const readRow = () => readJobRow(context.backend.store, id);
+      // A job can't be erased before its event is marked as published.
+      await waitFor(context.signal, {
+        what: 'the relay to publish the event',
+        read: readRow,
+        until: (row) => row !== undefined && findUnpublished(row) === undefined,
+      });
+      const answer = await invoke(context, context.outputs.CallerFunction, { finished });
+      assert.deepEqual(JSON.parse(answer), { paddingLength: 20_000, entries: [finished] });
+      assert.ok((await readRow())?.erasedAt, 'The job was not erased.');
       // It is the second of its group, so the first must have ended.
       await waitForSuccess(context, task, 'notified');
-      return 'One job was cancelled, and the other got its notification.';
+      return 'One job was cancelled, one got its notification, and one was erased. An input and a row were read.';
+    },
+  },
+  {
+    id: 'file-link',
+    claim:
+      'With only `grantReadFiles`, a link from `getFile` opens its file, and gives 404 if the file is missing',
+    source:
+      'S3 user guide, "Sharing objects with presigned URLs", and the API reference of GetObject',
+    code: 'lib/jobs/client/result-file.ts',
+    method: 'Has such a function sign two links, and opens them without credentials',
+    async check(context) {
+      const [key = ''] = await submitGroup(context, task, 'linked', ['note']);
+      const { file } = await waitForSuccess(context, task, key);
+      assert.ok(file, 'The job has no file.');
+      // A link holds the role's session token, and S3's errors can repeat it. So the report gets only the status.
+      const download = async (fileKey: string) => {
+        const link = JSON.parse(await invoke(context, context.outputs.ReaderFunction, { fileKey }));
+        const response = await fetch(link, { signal: context.signal });
+        return { status: response.status, text: await response.text() };
+      };
+      const [found, missing] = [await download(file.key), await download(`${file.key}-missing`)];
+      const observed = `S3 answered ${found.status} for the file, and ${missing.status} for a missing one.`;
+      assert.ok(found.text === 'a note' && missing.status === 404, observed);
+      return observed;
     },
   },
   {
@@ -108,8 +145,8 @@ export const roles: readonly Assumption[] = [
 ];
 
 /** Returns the function's answer. */
-async function invoke({ clients }: Context, FunctionName: string): Promise<string> {
-  const command = new InvokeCommand({ FunctionName, Payload: '{}' });
+async function invoke({ clients }: Context, FunctionName: string, event = {}): Promise<string> {
+  const command = new InvokeCommand({ FunctionName, Payload: JSON.stringify(event) });
   const { FunctionError, Payload } = await clients.lambda.send(command);
   const answer = Payload?.transformToString() ?? '';
   assert.ok(!FunctionError, `The function answered ${answer}`);

@@ -8,8 +8,10 @@ import {
   TransactWriteItemsCommand,
 } from '@aws-sdk/client-dynamodb';
 import { getErrorName } from '../../../../lib/aws/errors.ts';
-import { type Assumption, NotChecked } from '../assumption.ts';
-import type { Context } from '../context.ts';
+import { createTables } from '../../../../lib/index.ts';
+import { counter, counts } from '../app/definitions.ts';
+import { type Assumption, NotChecked, outlast, waitFor } from '../assumption.ts';
+import { type Context, waitForSuccess } from '../context.ts';
 
 const paper = 'Idziorek et al., USENIX ATC 2023, sections 3.3 and 4';
 const rounds = 40;
@@ -103,6 +105,35 @@ export const transactions: readonly Assumption[] = [
       const { Item } = await dynamo.send(new GetItemCommand({ ...row, ConsistentRead: true }));
       assert.equal(Item?.['n']?.N, '1', `The sum is ${Item?.['n']?.N}.`);
       return 'The sum is 1.';
+    },
+  },
+  {
+    id: 'row-missing',
+    claim:
+      'A cancelled transaction says which condition has failed, so an update of a missing row fails with `row-missing`, and creates nothing',
+    source: 'API reference of TransactWriteItems, "CancellationReasons"',
+    code: 'lib/jobs/tables/updates.ts',
+    method: 'Runs a job that adds to a missing row, then saves the row and retries the job',
+    async check(context) {
+      const { jobs, backend, signal } = context;
+      const key = { id: 'late' };
+      const readRow = () => createTables(backend).get(counts, key);
+      await outlast(signal, () => jobs.submit(counter, { key: key.id, input: null }));
+      const view = await waitFor(signal, {
+        what: 'the job to fail',
+        read: () => jobs.get(counter, key.id),
+        until: (seen) => seen?.ended === true,
+      });
+      const code = view?.status === 'failed' && view.failure.code;
+      assert.equal(code, 'row-missing', `The job ended as ${JSON.stringify(view)}`);
+      assert.equal(await readRow(), undefined, 'The update has created the row.');
+
+      const fields = { owner: 'ada', count: 1 };
+      await backend.store.commit([{ kind: 'put', table: counts.name, key, fields, when: [] }]);
+      await jobs.retry(counter, key.id);
+      await waitForSuccess(context, counter, key.id);
+      assert.deepEqual(await readRow(), { ...key, ...fields, count: 2 });
+      return 'The job failed with row-missing, and its retry added to the saved row once.';
     },
   },
 ];
