@@ -2,12 +2,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { Assumption } from '../account/assumption.ts';
 import { assumptions, sections } from '../account/assumptions.ts';
+import { confirmations } from '../account/confirmations.ts';
 
 const page = 'docs/contributing/aws-assumptions.md';
 const marker =
   '<!-- The rest is generated from test/project/account/checks. Run: npm run test:suite -- slow aws-assumptions --update -->';
 
-const formatItem = ({ id, claim }: Assumption) => `- **${id}**: ${claim}.`;
+function formatItem({ id, claim }: Assumption): string {
+  const links = confirmations[id]?.join(' and ');
+  return `- **${id}**: ${claim}.${links ? ` Confirmed by ${links}.` : ''}`;
+}
 
 it('lists every assumption about AWS as its check describes it', async () => {
   const [introduction] = readFileSync(page, 'utf8').split(marker);
@@ -19,4 +23,7 @@ it('lists every assumption about AWS as its check describes it', async () => {
     `../../../${page}`,
   );
   expect(assumptions.map(({ code }) => code).filter((code) => !existsSync(code))).toEqual([]);
+  expect(assumptions.map(({ id }) => id)).toEqual(
+    expect.arrayContaining(Object.keys(confirmations)),
+  );
 });
