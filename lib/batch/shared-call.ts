@@ -4,8 +4,8 @@
 // 2. Messages that start meanwhile wait for that call.
 // 3. Each message takes its own result. One that has none, for example because the call threw, is then run alone.
 
-import { splitIntoChunks } from '../core/cursor.ts';
 import { hasTimeLeft, type MessageContext } from '../core/invocation/handler-context.ts';
+import { splitIntoChunks } from '../core/lists.ts';
 import { type BatchResult, requireBatchResults } from './returned-values.ts';
 
 /** A parsed message, and how `handleBatch` ended for it. */

@@ -1,4 +1,4 @@
-import { countLeading, groupBy } from '../core/cursor.ts';
+import { countLeading, groupBy } from '../core/lists.ts';
 import type { Batch } from './run-batch.ts';
 
 /** Messages that must run one after another. */

@@ -1,4 +1,4 @@
-import { countLeading } from '../core/cursor.ts';
+import { countLeading } from '../core/lists.ts';
 
 const maxChunkLength = 512;
 

@@ -1,6 +1,7 @@
 // Sends the rows of one read: the groups in parallel, and the rows of each group one after the other.
-import { groupBy } from '../core/cursor.ts';
+
 import { classifyOwnError } from '../core/failures/classify-own-error.ts';
+import { groupBy } from '../core/lists.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { InvocationScope } from '../core/ports/invocation-scope.ts';
 import type { SendResult } from '../core/ports/sender.ts';

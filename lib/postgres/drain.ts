@@ -1,5 +1,5 @@
-import { groupBy } from '../core/cursor.ts';
 import { transient } from '../core/failures/failure.ts';
+import { groupBy } from '../core/lists.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { formatIsoTime, type Instant, maxTime } from '../core/time.ts';
 import { type Claim, type Database, requireOwnDatabase } from './database.ts';

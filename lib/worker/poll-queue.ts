@@ -1,7 +1,7 @@
 import { isFifoRecord, parseSqsRecord, readReceiveCount } from '../batch/sqs-messages.ts';
-import { groupBy } from '../core/cursor.ts';
 import { classifyOwnError } from '../core/failures/classify-own-error.ts';
 import { isFailure } from '../core/failures/failure.ts';
+import { groupBy } from '../core/lists.ts';
 import type { VisibilityChange } from '../core/ports/visibility.ts';
 import type { TelemetryEvents } from '../core/telemetry/telemetry-event.ts';
 import { addDuration, multiply } from '../core/time.ts';

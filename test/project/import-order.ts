@@ -23,6 +23,7 @@ export const orderedParts: Readonly<Record<string, readonly string[]>> = {
     'assert-never.ts',
     'concurrency.ts',
     'cursor.ts',
+    'lists.ts',
     // Nearly every part throws a `Failure`. The rest of its folder classifies and formats errors, and needs more.
     'failures/failure.ts',
     'time.ts',

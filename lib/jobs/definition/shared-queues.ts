@@ -1,6 +1,6 @@
-import { groupBy } from '../../core/cursor.ts';
 import { settingFailure } from '../../core/failures/failure.ts';
 import { isName } from '../../core/ids.ts';
+import { groupBy } from '../../core/lists.ts';
 import type { Job } from '../job.ts';
 import { getDefinition } from './job-definition.ts';
 

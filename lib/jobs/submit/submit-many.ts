@@ -1,6 +1,6 @@
 import type { TraceContext } from '../../core/cloud-event.ts';
 import { forEachConcurrently } from '../../core/concurrency.ts';
-import { splitIntoChunks } from '../../core/cursor.ts';
+import { splitIntoChunks } from '../../core/lists.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { type Engine, sendIfQueued } from '../engine/engine.ts';
 import { findFirstLine } from '../lines/advance-line.ts';

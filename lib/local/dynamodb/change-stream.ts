@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DynamoDBRecord } from 'aws-lambda';
-import { countLeading } from '../../core/cursor.ts';
 import { sha256 } from '../../core/ids.ts';
+import { countLeading } from '../../core/lists.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import type { Row } from '../../core/ports/store.ts';
 import type { PrimaryKey } from '../../core/ports/table.ts';

@@ -1,6 +1,6 @@
 // What only services in memory can show: SQS can't list waiting messages, and DynamoDB would need a scan.
 
-import { groupBy } from '../../core/cursor.ts';
+import { groupBy } from '../../core/lists.ts';
 import type { Row } from '../../core/ports/store.ts';
 import {
   isCursorKey,

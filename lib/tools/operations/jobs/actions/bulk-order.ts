@@ -1,7 +1,7 @@
 // The order in which a bulk action changes its jobs.
 
-import { groupBy } from '../../../../core/cursor.ts';
 import type { JobId } from '../../../../core/ids.ts';
+import { groupBy } from '../../../../core/lists.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
 
 /** The jobs of a sequence are changed one after the other. */

@@ -15,7 +15,7 @@ import { changeJob } from './operator-actions.ts';
 const maxTries = 5;
 const pause = milliseconds(500);
 
-export async function eraseByKey(
+export async function eraseFromClient(
   engine: Engine,
   permissions: Permissions | undefined,
   { name }: Job,
