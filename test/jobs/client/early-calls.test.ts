@@ -1,6 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { days, defineJob, defineQueue, minutes, seconds } from '../../../lib/index.ts';
+import {
+  days,
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  minutes,
+  seconds,
+} from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 
 const order = defineJob({
@@ -86,5 +93,33 @@ describe('a message that erases a running job', () => {
       input: null,
       deadLetters: [{ code: 'job-unfinished' }],
     });
+  });
+});
+
+describe('a consumer that erases a child at its event', () => {
+  it('waits for a parent that succeeds 20 seconds later', async () => {
+    const page = defineJob({ name: 'page', input: z.null(), async run() {} });
+    const book = defineJob({
+      name: 'book',
+      input: z.null(),
+      uses: [page],
+      async run(job) {
+        await job.call('page', page, { key: 'p', input: null });
+        await job.sleep('binding', seconds(20));
+      },
+    });
+    const tidy = defineConsumer({
+      name: 'tidy',
+      events: page,
+      uses: [page, book],
+      handle: (event, { jobs }) => jobs.erase(page, event.job),
+    });
+    await using local = await startLocal({ jobs: [page, book], consumers: [tidy] });
+
+    await local.jobs.submit(book, { key: 'a', input: null });
+    await local.clock.advance(minutes(10));
+
+    expect(local.telemetry('message-failed')[0]?.failure.code).toBe('job-needed-by-parent');
+    expect(await local.jobs.get(page, 'p')).toMatchObject({ status: 'erased' });
   });
 });
