@@ -7,8 +7,8 @@ import { exportInput } from './input.ts';
 import { exportJob } from './job.ts';
 
 /**
- * Starts the key and the group of every job of this queue. Each caller of api.ts has another prefix, so a sender can't
- * take a caller's keys or block its groups. The senders share theirs with each other.
+ * The prefix of the key and the group of every job of this queue. All senders share it. Each caller of api.ts has
+ * another prefix, so a sender can't take a caller's keys or block its groups.
  */
 export const queuePrefix = 'queue:';
 

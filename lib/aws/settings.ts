@@ -39,7 +39,7 @@ export interface AwsSettings {
   readonly maxSockets?: number;
   /**
    * Receives the telemetry events.
-   * @default prints a JSON line for each failure, and for rare events such as `write-refused`
+   * @default prints a JSON line for each failure and skipped duplicate, and for rare events such as `write-refused`
    */
   readonly observe?: Observer;
 }

@@ -34,6 +34,7 @@ export async function checkUpdate(
   write: Update,
 ): Promise<CheckedWrite> {
   const { key, set, add, append, when } = write;
+  // `mapValues` leaves out what is `undefined`, as the store does.
   const newRow = mapValues(toFields({ ...set, ...add, ...append, ...key }), (value) => value);
   if (set !== undefined) await checkNewValues(table, subject, write);
   await refuseFractions(table, subject, newRow, toFields(add));
@@ -71,8 +72,8 @@ async function checkNewValues(table: Table, subject: string, { key, set }: Updat
 }
 
 /**
- * Refuses to add a fraction to an integer: an attribute for which the schema has fewer issues with the whole numbers on
- * both sides of the fraction. We try both signs, because the amount may be negative while the attribute must not be.
+ * Refuses to add a fraction to an integer: an attribute for which the schema prefers both neighbouring whole numbers to
+ * the fraction. We try both signs, because the amount may be negative while the attribute must not be.
  */
 async function refuseFractions(table: Table, subject: string, newRow: Fields, add: Fields) {
   const fractions = Object.entries(add).filter(
