@@ -21,7 +21,7 @@ export const requests = defineQueue({
   }),
   uses: [exportJob],
   async handle({ body: { key, input }, groupId }, { jobs }) {
-    // A repeated key starts no second job. If it comes with another input, its message is dead-lettered.
+    // A repeated key starts no second job. If it comes with another input or group, its message is dead-lettered.
     await jobs.submit(exportJob, {
       key: queuePrefix + key,
       // The messages of a group arrive in order, so their exports run in that order.
