@@ -41,13 +41,14 @@ function createOutcomeEvent(
   endedAt: Instant,
 ): TelemetryEvent {
   // The key takes another parse of the body, so only what is logged by default gets it.
-  const isLogged = 'failure' in outcome || 'duplicate' in outcome;
+  const isLogged = 'failure' in outcome || 'inboxId' in outcome;
   const key = isLogged && findJobKey(message.record.body);
   const fields = { ...describeMessage(message), ...(key && { key }), at: endedAt };
   switch (outcome.kind) {
     case 'done': {
       const duration = elapsed(startedAt, endedAt);
       if (!outcome.duplicate) return { ...fields, kind: 'message-done', duration };
+      if (outcome.inboxId === undefined) return { ...fields, kind: 'message-repeated' };
       return { ...fields, kind: 'message-duplicate', duration, inboxId: outcome.inboxId };
     }
     case 'failed': {

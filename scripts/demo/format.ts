@@ -1,5 +1,5 @@
 import type { TelemetryEvent } from 'lanekeeper';
-import type { JobReport, Report } from './report.ts';
+import { isCommand, type JobReport, type Report } from './report.ts';
 import { exportRequests, lateExport } from './requests.ts';
 
 export const introduction = `3. Each job has one result, whatever happens to its workers
@@ -56,10 +56,10 @@ function describeEvent(event: TelemetryEvent, key = 'a job'): string | undefined
       return `${key}: its worker has stopped, so the job is retried.`;
     case 'write-refused':
       return `${key}: its old worker wakes up and tries to complete it a second time. Refused.`;
-    case 'job-message-duplicate':
-      return "A finished job's message arrives again. The job doesn't run again.";
-    case 'message-duplicate':
-      return "An event arrives again. The catalogue doesn't count it twice.";
+    case 'message-repeated':
+      return isCommand(event)
+        ? "A finished job's message arrives again. The job doesn't run again."
+        : "An event arrives again. The catalogue doesn't count it twice.";
     case 'gap-filled':
       return `${key}: the catalogue notices that an event was lost, and fetches it.`;
     case 'leftover-files-deleted':

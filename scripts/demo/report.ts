@@ -29,11 +29,16 @@ export async function buildReport({ local, keys }: ExportsResult) {
     publishedEvents,
     duplicates: {
       submissions: requests.length - local.telemetry('job-submitted').length,
-      commands: local.telemetry('job-message-duplicate').length,
+      commands: local.telemetry('message-repeated').filter(isCommand).length,
       events: events.length - publishedEvents,
     },
     catalogue: await describeCatalogue(local, views),
   };
+}
+
+/** Checks whether a message went to a job's worker. */
+export function isCommand({ queue }: { readonly queue: string }): boolean {
+  return queue.includes('job-');
 }
 
 async function getJob(local: LocalEnvironment, key: string): Promise<ExportView> {

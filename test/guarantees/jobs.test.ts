@@ -46,7 +46,7 @@ describe('a worker', () => {
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
 
     expect(counter.runs).toBe(1);
-    expect(local.telemetry('job-message-duplicate')).toHaveLength(1);
+    expect(local.telemetry('message-repeated')).toHaveLength(1);
   });
 
   it('recognizes its own completion when it sends it again', async () => {

@@ -97,7 +97,7 @@ describe('a rate of 10 a minute', () => {
     await submitEach(local, call, 'bob', [0]);
 
     await expectAllEnded(local, 2);
-    expect(local.telemetry('job-message-duplicate')).toHaveLength(1);
+    expect(local.telemetry('message-repeated')).toHaveLength(1);
     expect(listStarts(local)[1]).toBe(Math.max(now, Number(listStarts(local)[0]) + seconds(6)));
   });
 });

@@ -1,4 +1,11 @@
-import { defineConsumer, defineJob, defineQueue, type Message, seconds } from 'lanekeeper';
+import {
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  deltaProjection,
+  type Message,
+  seconds,
+} from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -69,7 +76,27 @@ describe('the default log', () => {
     await local.runUntilIdle();
 
     const [event] = local.telemetry('event-duplicate');
-    expect(local.telemetry('job-message-duplicate')).toHaveLength(1);
+    expect(local.telemetry('message-repeated')).toHaveLength(1);
     expect(lines).toMatchObject([{ kind: 'message-duplicate', inboxId: event?.event }]);
+  });
+
+  it('has no line for an event that a projection has already applied', async () => {
+    const { lines, observe } = recordDefaultLog();
+    const invoice = defineJob({ name: 'invoice', input: z.null(), run: doNothing });
+    const count = deltaProjection({
+      name: 'count',
+      events: invoice,
+      table: 'counts',
+      change: () => ({ kind: 'add', key: { pk: 'all', sk: 'count' }, add: { invoices: 1 } }),
+    });
+    const totals = defineConsumer({ name: 'totals', events: invoice, projections: [count] });
+    await using local = await startLocal({ jobs: [invoice], consumers: [totals], observe });
+    local.faults.deliverTwice('totals.fifo');
+
+    await local.jobs.submit(invoice, { key: 'inv-7', input: null });
+    await local.runUntilIdle();
+
+    expect(local.telemetry('message-repeated')).toHaveLength(1);
+    expect(lines).toEqual([]);
   });
 });

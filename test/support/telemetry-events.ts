@@ -41,7 +41,12 @@ export const sampleEvents: {
   readonly [Kind in TelemetryEvent['kind']]: TelemetryEvent & { readonly kind: Kind };
 } = {
   'message-done': { ...message, kind: 'message-done', duration: seconds(1) },
-  'message-duplicate': { ...message, kind: 'message-duplicate', duration: seconds(1) },
+  'message-duplicate': {
+    ...message,
+    kind: 'message-duplicate',
+    duration: seconds(1),
+    inboxId: 'evt-1',
+  },
   'message-failed': { ...message, kind: 'message-failed', attempt: 2, failure },
   'message-dead-lettered': { ...message, kind: 'message-dead-lettered', attempt: 4, failure },
   'message-redriven': { ...message, kind: 'message-redriven' },
@@ -58,7 +63,7 @@ export const sampleEvents: {
     failure,
   },
   'task-protection-failed': { kind: 'task-protection-failed', at: message.at, failure },
-  'job-message-duplicate': { ...message, kind: 'job-message-duplicate' },
+  'message-repeated': { ...message, kind: 'message-repeated' },
   'job-message-ignored': { ...message, kind: 'job-message-ignored', reason: 'deleted' },
   'job-message-deferred': { ...message, kind: 'job-message-deferred', reason: 'unknown-job' },
   'early-send-failed': {

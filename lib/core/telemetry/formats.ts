@@ -21,6 +21,7 @@ export interface TelemetryFormat {
 export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: TelemetryFormat } = {
   'message-done': { level: 'debug', unit: 'Milliseconds', value: 'duration', dimension: 'queue' },
   'message-duplicate': { level: 'warn', unit: 'Count', dimension: 'queue' },
+  'message-repeated': { level: 'debug', unit: 'Count', dimension: 'queue' },
   'message-failed': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'message-dead-lettered': { level: 'error', unit: 'Count', dimension: 'queue' },
   'message-redriven': { level: 'warn', unit: 'Count', dimension: 'queue' },
@@ -31,7 +32,6 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'process-ended': { level: 'error', unit: 'Count' },
   'queue-request-failed': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'task-protection-failed': { level: 'warn', unit: 'Count' },
-  'job-message-duplicate': { level: 'debug', unit: 'Count', dimension: 'queue' },
   'job-message-ignored': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'job-message-invalid': { level: 'error', unit: 'Count', dimension: 'queue' },
   'job-message-deferred': { level: 'warn', unit: 'Count', dimension: 'queue' },

@@ -18,8 +18,10 @@ export type TelemetryEvent = {
 export interface TelemetryEvents {
   /** A message was processed and acknowledged. `duration` is the processing time. */
   'message-done': MessageFields & { duration: Duration };
-  /** A message was skipped as a duplicate. If an inbox has recognized it, `inboxId` is the id that was there already. */
-  'message-duplicate': MessageFields & { duration: Duration; inboxId?: string | undefined };
+  /** An inbox has skipped a message as a duplicate. `inboxId` is the id that it had already. */
+  'message-duplicate': MessageFields & { duration: Duration; inboxId: string };
+  /** A message had no effect: its job has moved on, the projections have its event, or it is a dead letter already. */
+  'message-repeated': MessageFields;
   /**
    * A message failed and will be retried. `attempt` is undefined if the failure isn't counted, as in an outage.
    * `failingFor` is the time since its first failure.
@@ -58,8 +60,6 @@ export interface TelemetryEvents {
   /** A worker could not change the protection of its ECS task, so scale-in may interrupt its work. */
   'task-protection-failed': { failure: Failure };
 
-  /** A job's message was not needed, because its job had already moved on or ended. */
-  'job-message-duplicate': MessageFields;
   /** A job's message was ignored because the job no longer exists. */
   'job-message-ignored': MessageFields & { reason: string };
   /** The queue of a job got a message that names no job. It becomes a dead letter. */

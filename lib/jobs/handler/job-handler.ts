@@ -198,7 +198,7 @@ async function handleUnclaimedJob(
     case 'outdated':
     case 'already-ended':
       // SQS delivered the command twice, or a worker returned it because DynamoDB didn't confirm the job's end.
-      emitForCommand(backend, message, { kind: 'job-message-duplicate' });
+      emitForCommand(backend, message, { kind: 'message-repeated' });
       return { kind: 'done' };
     case 'deleted':
       emitForCommand(backend, message, { kind: 'job-message-ignored', reason: 'deleted' });

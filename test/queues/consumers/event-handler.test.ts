@@ -292,7 +292,7 @@ describe('a consumer with projections', () => {
       'message-done',
       'event-duplicate',
       'event-duplicate',
-      'message-duplicate',
+      'message-repeated',
     ]);
   });
 
