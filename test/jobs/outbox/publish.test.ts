@@ -36,6 +36,14 @@ describe('a request', () => {
     expect(await split(messages)).toEqual(['a1 b1 c1', 'a2 b2']);
   });
 
+  it('counts a message as not sent if the response leaves it out', async () => {
+    const send = batchSends(async () => [sent]);
+
+    const results = await Promise.all(['a', 'b'].map((id) => send('events', message(id))));
+
+    expect(results).toMatchObject([{ kind: 'sent' }, { kind: 'outage' }]);
+  });
+
   it('has at most ten messages', async () => {
     const messages = [...'abcdefghijklm'].map((id) => message(id));
 

@@ -75,6 +75,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
 
   // It does not use these options and operations.
+  'result batch/run-batch done': [
+    'test/postgres/inbox.postgres.test.ts',
+    'reports the id of a duplicate that it skips in a %s',
+  ],
   'result queues/consumers/delta-projection table': [
     'test/queues/consumers/delta-projection.test.ts',
     'is not resynced if the cursor has moved in the meantime',
@@ -186,6 +190,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
 
   // The simulated faults cause these too rarely, or never.
   'guard lease': singleGuardTest,
+  'result jobs/engine/send-batches outage': [
+    'test/jobs/outbox/publish.test.ts',
+    'counts a message as not sent if the response leaves it out',
+  ],
   'response visibility lost': [
     'test/support/contract/visibility.contract.ts',
     'accepts only the receipt handle of the last receive',
