@@ -20,7 +20,7 @@ export interface TelemetryEvents {
   'message-done': MessageFields & { duration: Duration };
   /** An inbox has skipped a message as a duplicate. `inboxId` is the id that it had already. */
   'message-duplicate': MessageFields & { duration: Duration; inboxId: string };
-  /** A message had no effect: its job has moved on, the projections have its event, or it is a dead letter already. */
+  /** A message had no effect: its job has moved on, or the projections have its event. */
   'message-repeated': MessageFields;
   /**
    * A message failed and will be retried. `attempt` is undefined if the failure isn't counted, as in an outage.
