@@ -11,6 +11,27 @@ describe('"Read and write your tables"', () => {
 
   loadExample('pay-out.test.ts');
 
+  it.each([
+    ['outside a step refuses its own withdrawal', 'read()', 'failed'],
+    ['inside a step pays', "job.step('read', read)", 'succeeded'],
+  ])('after a crash, a payout that reads the wallet %s', async (_, call, status) => {
+    const check = `
+      const read = () => job.tables.get(wallets, key);
+      if ((await ${call}).cents < cents) throw require('lanekeeper').permanent('too-little', 'too little');`;
+    const edit = (code: string) => code.replace('const key = { ownerId };', `$&${check}`);
+    const edited = loadExample<{ payOut: Job }>('pay-out.ts', { edit }).payOut;
+    fakeServer();
+    await using local = await startLocal({ jobs: [edited] });
+    await local.tables.commit([{ put: wallets, item: { ...ada, cents: 100 } }]);
+    local.faults.crash({ at: 'save', when: 'after', times: 2 });
+
+    await local.jobs.submit(edited, { key: 'a', input: { ...ada, cents: 100 } });
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(edited, 'a')).toMatchObject({ status });
+    expect(await local.tables.get(wallets, ada)).toMatchObject({ cents: 0 });
+  });
+
   it('withdraws once, although the worker crashes and the bank fails', async () => {
     const requests = fakeServer(503);
     await using local = await startLocal({ jobs: [payOut, totalCents] });
