@@ -53,7 +53,7 @@ export interface MessageContext extends HandlerContext, InvocationScope {
   /** Notes code that has timed out, and is no longer waited for although it still runs. */
   abandon(work: Promise<unknown>): void;
   /** For `postgres.handleOnce`, whose inbox skips a duplicate inside the user's handler. */
-  readonly reportDuplicate?: ((inboxId: string) => void) | undefined;
+  readonly markDuplicate?: ((inboxId: string) => void) | undefined;
   /** After how many receives SQS dead-letters the message. */
   readonly maxReceiveCount: number;
   /** The trace that the message's writes belong to, if tracing is on. */
@@ -74,7 +74,7 @@ export interface ClosableContext extends MessageContext {
 interface ContextOptions
   extends Pick<
     MessageContext,
-    'invocationScope' | 'trace' | 'isLateStart' | 'sharesInvocation' | 'abandon' | 'reportDuplicate'
+    'invocationScope' | 'trace' | 'isLateStart' | 'sharesInvocation' | 'abandon' | 'markDuplicate'
   > {
   readonly lambdaContext: Context;
   readonly clock: Clock;
@@ -99,7 +99,7 @@ export function createMessageContext(options: ContextOptions): ClosableContext {
     isLateStart,
     sharesInvocation: options.sharesInvocation,
     abandon: options.abandon,
-    reportDuplicate: options.reportDuplicate,
+    markDuplicate: options.markDuplicate,
     maxReceiveCount: options.maxReceiveCount ?? Number.POSITIVE_INFINITY,
     signal: controller.signal,
     timedOut: new Promise((resolve) => {
