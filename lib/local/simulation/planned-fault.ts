@@ -1,5 +1,5 @@
 import { assertNever } from '../../core/assert-never.ts';
-import type { Clock } from '../../core/ports/clock.ts';
+import type { Clock, Random } from '../../core/ports/clock.ts';
 import { targets } from '../../core/resources/resources.ts';
 import {
   add,
@@ -140,6 +140,22 @@ function pickTarget(
     };
   const worker = 1 + Math.floor(random.fraction() * workers);
   return { functionName, worker, step: 1 + Math.floor(random.fraction() ** 2 * 60) };
+}
+
+/**
+ * Plans a crash of a queue's function at one of its commits.
+ *
+ * A consumer sends an email, and then commits that it has handled the event. Only a crash between the two shows that
+ * the email lacks an idempotency key. `pickTarget` almost never hits that gap, because it chooses among all functions
+ * and points, and most of its crashes wait for a point that no worker reaches.
+ *
+ * We don't know how many commits the function will make. So the ranges 1, 2-3, 4-7, 8-15 and 16-31 are equally likely.
+ */
+export function generateCrash(random: Random, { localName }: PlannedQueue): PlannedFault {
+  const functionName = toFunctionName(localName);
+  const when = random.fraction() < 2 / 3 ? 'before' : 'after';
+  const nth = Math.floor(32 ** random.fraction());
+  return { kind: 'crash', target: { functionName, at: 'commit', when, nth } };
 }
 
 export function scheduleFault(faults: Faults, clock: Clock, fault: PlannedFault): void {
