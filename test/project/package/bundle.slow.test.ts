@@ -162,7 +162,13 @@ describe('the bundle', () => {
 
     expect(listLayers(folders)).not.toContain('local');
     expect(packages).toEqual(['canonicalize']);
-    expect(imports).toEqual(['node:async_hooks', 'node:crypto', 'node:module', 'node:stream']);
+    expect(imports).toEqual([
+      'node:async_hooks',
+      'node:crypto',
+      'node:module',
+      'node:stream',
+      'node:util',
+    ]);
   });
 
   it('of a job handler on AWS imports the SDK at run time', async () => {
