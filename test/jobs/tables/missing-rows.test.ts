@@ -63,7 +63,9 @@ describe('a message that updates a missing row', () => {
     expect(local.row('orders', key)).toBeUndefined();
     expect(local.queue(payments).deadLetters()).toMatchObject([{ code: 'row-missing' }]);
     expect(local.telemetry('message-failed')[0]?.failure).toMatchObject({
-      message: expect.stringMatching(/table "orders".*product: .*save the row first, or.*optional/),
+      message: expect.stringMatching(
+        /table "orders".*product: .*save the row first, or.*optional.*Only a put stores a default/,
+      ),
       facts: { index: 0, table: 'orders' },
     });
   });
