@@ -164,6 +164,41 @@ describe('the ledger', () => {
   });
 });
 
+describe('a welcome credit of 500', () => {
+  const loadWithCredit = () => loadService((code) => code.replace('default(0)', 'default(500)'));
+
+  it('survives the first payment, and is not given again if the sign-up is repeated', async () => {
+    await using service = startService(loadWithCredit());
+    await service.signUp();
+    await service.send(paid);
+
+    await service.signUp();
+
+    expect(readBalance(service)).toBe(1_400);
+    expect(service.telemetry('message-failed')).toEqual([]);
+  });
+
+  it('is given once under random faults, if the payment comes first and two sign-ups race', async () => {
+    const { webhooks, signUps } = loadWithCredit();
+
+    const result = await simulate({
+      queues: [webhooks, signUps],
+      seeds: 50,
+      async scenario(local) {
+        await local.queue(webhooks).send(paid, group);
+        for (const group of ['one', 'another'])
+          await local.queue(signUps).send({ ...ada, name: 'Ada' }, { group });
+      },
+      async check(local) {
+        expect(readBalance(local)).toBe(1_400);
+        expect(local.queue(signUps).deadLetters()).toEqual([]);
+      },
+    });
+
+    expect(result).toMatchObject({ kind: 'passed' });
+  });
+});
+
 describe('"Messages that come twice, late or early"', () => {
   it("rightly warns that an inbox drops a refund with its payment's id", async () => {
     await using service = startService(
