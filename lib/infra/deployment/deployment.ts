@@ -113,7 +113,7 @@ export class Deployment {
   }
 
   /** Gives a function, or the role of a container, the permissions of a worker. */
-  grantWork({ planned, construct }: Worker, grantee: iam.IGrantable): iam.Grant[] {
+  grantWork(grantee: iam.IGrantable, { planned, construct }: Worker): iam.Grant[] {
     const statements = this.#hasRelayRole(grantee)
       ? mergeIndexStatements(planned.statements.filter((statement) => !isOnJobsTable(statement)))
       : planned.statements;
@@ -155,7 +155,7 @@ export class Deployment {
       if (construct instanceof LambdaQueue) {
         construct.addTargets(this.addresses.listForFunction(planned.targets, construct.function));
         this.#addDeployedJobs(planned, construct.function);
-        this.grantWork(worker, construct.function);
+        this.grantWork(construct.function, worker);
       } else construct.addTargets(this.addresses.listForContainer(planned.targets));
     }
   }
