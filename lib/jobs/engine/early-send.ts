@@ -81,7 +81,7 @@ class EarlySender {
       const early = messages.map((message) => ({ ...message, isEarly: true as const }));
       return await sender.send(target, early, scope);
     } catch (error) {
-      if (isFailure(error) && error.code === 'setting-missing') return undefined;
+      if (isFailure(error, 'setting-missing')) return undefined;
       return failAll(messages, redactMessage(error));
     }
   }

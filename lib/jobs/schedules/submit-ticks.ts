@@ -210,7 +210,7 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
     );
     if (kind !== 'committed' || !isNew) return;
   } catch (error) {
-    if (!isFailure(error) || error.code !== 'job-key-conflict') throw error;
+    if (!isFailure(error, 'job-key-conflict')) throw error;
     if (await tryWrites(engine, [move])) reportFailedTimerWork(engine, schedule.id, error);
     return;
   }

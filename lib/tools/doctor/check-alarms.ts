@@ -86,7 +86,7 @@ async function checkTopic(context: DoctorContext, id: string, alarms: readonly M
       'has no confirmed subscription, so nobody hears of an alarm. Subscribe your pager or email address';
     return [...findings, createFinding(topic, 'alarm-topic-unheard', problem, 'warning')];
   } catch (error) {
-    if (!isFailure(error) || error.code !== 'topic-missing') throw error;
+    if (!isFailure(error, 'topic-missing')) throw error;
     const problem =
       'does not exist, so every alarm is silent. Create it, or deploy with another topic';
     return [createFinding(topic, 'alarm-topic-missing', problem)];

@@ -18,7 +18,7 @@ export async function findQueue(
   const named = catalog.queues.find((queue) => listQueueNames(queue).includes(name));
   if (named !== undefined) return named;
   const { arn } = await queues.describe(name).catch((cause: unknown) => {
-    if (!isFailure(cause) || cause.code !== 'queue-unknown') throw cause;
+    if (!isFailure(cause, 'queue-unknown')) throw cause;
     const known = catalog.queues.flatMap((queue) => [queue.name, ...queue.jobs]);
     const choices = known.length > 0 ? `one of ${[...new Set(known)].join(', ')}, or ` : '';
     const message = `there is no queue "${name}". Pass ${choices}the name, URL or ARN of a queue in SQS`;
