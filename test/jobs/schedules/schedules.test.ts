@@ -316,6 +316,12 @@ describe('a schedule', () => {
     });
   });
 
+  it('is refused at start with the full name of a day, and says how to write it', async () => {
+    const report = defineReport({ cron: '0 9 * * Monday' });
+
+    await expect(startLocal({ jobs: [report] })).rejects.toThrow(/MON-FRI.*with three letters/);
+  });
+
   it.each(['a/b', '', 'a'.repeat(64)])('is refused at start with the name %j', async (name) => {
     const report = defineJob({ ...basics, schedules: { [name]: hourly } });
 
