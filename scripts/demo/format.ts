@@ -61,7 +61,7 @@ function describeEvent(event: TelemetryEvent, key = 'a job'): string | undefined
         ? "A finished job's message arrives again. The job doesn't run again."
         : "An event arrives again. The catalogue doesn't count it twice.";
     case 'gap-filled':
-      return `${key}: the catalogue notices that an event was lost, and fetches it.`;
+      return `${key}: the demo has dropped an event. The catalogue notices, and fetches it.`;
     case 'leftover-files-deleted':
       return `Files that the stopped workers left behind are deleted (${event.count}).`;
     default:

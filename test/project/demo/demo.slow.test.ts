@@ -69,12 +69,13 @@ describe('the demo', () => {
     expect(films.split('\r\n')[0]).toContain('Title,US Gross');
   });
 
-  it('prints a repeated line once, with its count', () => {
+  it('prints a repeated line once with its count, and says that it has dropped an event itself', () => {
     const lines = runDemo().stdout.split('\n');
 
     expect(lines.filter((line) => line.includes('starts a job.'))).toEqual([
       '     0  A message in the queue starts a job. (13 times in all)',
     ]);
+    expect(lines).toContainEqual(expect.stringContaining('the demo has dropped an event'));
   });
 
   it('explains why your file is malformed, and keeps its catalogue correct with another seed', () => {
