@@ -4,6 +4,7 @@
  */
 
 import type { JobId } from '../../core/ids.ts';
+import { groupBy } from '../../core/lists.ts';
 import type { StoreWrite } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import {
@@ -74,8 +75,7 @@ function assignPlaces(jobs: readonly JobRow[]): ReadonlyMap<JobId, Place> {
     entry && isGroupLine(entry.pk) ? { id, line: entry.pk, ticket: parseTicket(entry) } : [],
   );
   const places = new Map<JobId, Place>();
-  for (const line of new Set(waiting.map((job) => job.line))) {
-    const group = waiting.filter((job) => job.line === line);
+  for (const [line, group] of groupBy(waiting, (job) => job.line)) {
     if (group.length === 1) continue;
     const tickets = group.map(({ ticket }) => ticket).sort((a, b) => a - b);
     for (const [index, { id }] of group.entries()) {

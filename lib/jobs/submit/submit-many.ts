@@ -1,6 +1,6 @@
 import type { TraceContext } from '../../core/cloud-event.ts';
 import { forEachConcurrently } from '../../core/concurrency.ts';
-import { splitIntoChunks } from '../../core/lists.ts';
+import { groupBy, splitIntoChunks } from '../../core/lists.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { type Engine, sendIfQueued } from '../engine/engine.ts';
 import { findFirstLine } from '../lines/advance-line.ts';
@@ -58,10 +58,5 @@ export async function submitMany(
 
 /** A job that needs no line gets a list of its own. */
 function groupByFirstLine(requests: readonly CheckedRequest[], now: number): CheckedRequest[][] {
-  const lines = new Map<string, CheckedRequest[]>();
-  for (const request of requests) {
-    const line = findFirstLine(request, now) ?? request.id;
-    if (!lines.get(line)?.push(request)) lines.set(line, [request]);
-  }
-  return [...lines.values()];
+  return [...groupBy(requests, (request) => findFirstLine(request, now) ?? request.id).values()];
 }
