@@ -1,7 +1,7 @@
 // Follows "Messages that come twice, late or early".
 
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { readPage, TempProject } from './temp-project.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { TempProject } from './temp-project.ts';
 
 /** What the page leaves to its reader. */
 const ownFiles = {
@@ -59,15 +59,7 @@ describe('the service that keeps a ledger', () => {
   const project = new TempProject();
   afterAll(() => project[Symbol.dispose]());
 
-  beforeAll(async () => {
-    await project.installTools('--legacy-peer-deps', inject('tarball'));
-    await project.run('lanekeeper', 'init', '--from', inject('tarball'));
-    await project.install();
-    await project.run('rm', '-r', 'test');
-    const { files } = readPage('docs/guides/twice-late-or-early.md');
-    for (const { name, code } of files) project.writeFile(name, code);
-    for (const [name, code] of Object.entries(ownFiles)) project.writeFile(name, code);
-  });
+  beforeAll(() => project.followGuide('docs/guides/twice-late-or-early.md', ownFiles));
 
   it('passes its type check, its test of six orders, and a simulation', async () => {
     await project.run('npm', 'run', 'types');

@@ -1,10 +1,10 @@
 // Follows "Keep only the newest result". The emulator is MiniStack, unless TEST_EMULATOR is localstack.
 
 import { Lambda } from '@aws-sdk/client-lambda';
-import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startLocalStack } from '../../../scripts/emulators/localstack.ts';
 import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
-import { readPage, TempProject } from './temp-project.ts';
+import { TempProject } from './temp-project.ts';
 
 const emulatorName = process.env['TEST_EMULATOR'] ?? 'ministack';
 
@@ -43,15 +43,7 @@ describe('the service that keeps only the newest result', () => {
   const project = new TempProject();
   afterAll(() => project[Symbol.dispose]());
 
-  beforeAll(async () => {
-    await project.installTools('--legacy-peer-deps', inject('tarball'));
-    await project.run('lanekeeper', 'init', '--from', inject('tarball'));
-    await project.install();
-    await project.run('rm', '-r', 'test');
-    const { files } = readPage('docs/guides/keep-the-newest-result.md');
-    for (const { name, code } of files) project.writeFile(name, code);
-    for (const [name, code] of Object.entries(ownFiles)) project.writeFile(name, code);
-  });
+  beforeAll(() => project.followGuide('docs/guides/keep-the-newest-result.md', ownFiles));
 
   /** Sends three versions out of order, and waits until the older two are erased. */
   async function sendEdits(...flags: readonly string[]): Promise<void> {

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { vi } from 'vitest';
+import { inject, vi } from 'vitest';
 import { buildEnvWithoutAws } from '../../../scripts/emulators/client-env.ts';
 
 /** When we last updated a dependency. Nothing newer is installed, so that a release elsewhere can't break these tests. */
@@ -77,6 +77,16 @@ export class TempProject {
   async installTools(...packages: readonly string[]): Promise<void> {
     this.writeFile('../tools/package.json', { allowScripts: { node: true, pnpm: true } });
     await this.shell(`cd ../tools && npm install ${packages.join(' ')}`);
+  }
+
+  /** Creates a project with `lanekeeper init`, and gives it the files of a guide instead of the starter's tests. */
+  async followGuide(page: string, ownFiles: Readonly<Record<string, string>>): Promise<void> {
+    await this.installTools('--legacy-peer-deps', inject('tarball'));
+    await this.run('lanekeeper', 'init', '--from', inject('tarball'));
+    await this.install();
+    await this.run('rm', '-r', 'test');
+    for (const { name, code } of readPage(page).files) this.writeFile(name, code);
+    for (const [name, code] of Object.entries(ownFiles)) this.writeFile(name, code);
   }
 
   /** Runs a command and returns its stdout. If it fails, the error includes all output. */
