@@ -357,7 +357,12 @@ const unfillableGapFailure = ({ name }: DeltaDefinition, gap: Gap, reason: strin
 const formatGap = ({ firstSequence, lastSequence, job }: Gap): string =>
   `the missing events ${firstSequence} to ${lastSequence} of job ${job}`;
 
-/** Of a sum, only the condition that its row exists can fail. So any other refusal is that of a write of `onGap`. */
+/**
+ * Explains the refusal of a sum, or of a write that `onGap` has returned. We can name `onGap` as the caller of both:
+ * 1. Only the message of `condition-failed` shows that name.
+ * 2. That failure needs a condition of the user, and a sum has none.
+ * 3. So a refused sum is always `row-missing`, whose message names the projection.
+ */
 function refusalFailure({ name }: DeltaDefinition, refused?: PreparedWrite, row?: Row): Failure {
   const { code, message, facts } = explainRefusal('onGap', refused, row);
   return transient(code, message, { facts: { projection: name, ...facts } });
