@@ -4,6 +4,7 @@ import { describe, expectTypeOf, it } from 'vitest';
 declare const error: unknown;
 declare const result: Failure | number;
 declare const code: string;
+declare const optionalCode: string | undefined;
 
 describe('isFailure', () => {
   it('tells failures from other values without a code', () => {
@@ -20,6 +21,10 @@ describe('isFailure', () => {
   it('does the same for a code that is known only at run time', () => {
     if (isFailure(result, code)) expectTypeOf(result).toExtend<Failure>();
     else expectTypeOf(result).toEqualTypeOf<Failure | number>();
+  });
+
+  it('takes a code that may be missing, as in a wrapper', () => {
+    if (!isFailure(result, optionalCode)) expectTypeOf(result).toEqualTypeOf<Failure | number>();
   });
 
   it('narrows a caught error', () => {
