@@ -108,8 +108,11 @@ async function runStory(story: readonly Change[], setup: Setup, faults: readonly
   await local.clock.advance(minutes(20));
   const steps = stopInjecting();
 
+  // Under an event's id, a saved message is found only after its crashes are counted. So two crashes at its last
+  // attempt make it a dead letter. Its redrive must then be skipped.
   const hasEventIds = isConsumer || typeof setup.inbox === 'object';
-  await followRunbook(environment, story, { hasEventIds, title: JSON.stringify(faults) });
+  const allowsSavedLetter = hasEventIds && faults.length === 2;
+  await followRunbook(environment, story, { allowsSavedLetter, title: JSON.stringify(faults) });
   return steps;
 }
 
@@ -149,7 +152,7 @@ function injectFaults(environment: Environment, planned: readonly Fault[]): () =
 async function followRunbook(
   environment: Environment,
   story: readonly Change[],
-  { hasEventIds, title }: { readonly hasEventIds: boolean; readonly title: string },
+  { allowsSavedLetter, title }: { readonly allowsSavedLetter: boolean; readonly title: string },
 ): Promise<void> {
   const { local, source } = environment;
   const { queue, deadLetters } = getWorker(environment);
@@ -161,11 +164,9 @@ async function followRunbook(
   const group = queue.messages()[0]?.group;
   if (group) await applyMessageAction(source, { kind: 'skip-message', queue: 'changes', group });
   const account = await settle();
-  // Only the user's code can compute an event's id, and a message whose crashes have used up its attempts runs none.
-  // So it becomes a dead letter even if it is saved. Its redrive must then be skipped.
   const isDead = ({ id }: Change) =>
     deadLetters.messages().some(({ body }) => body.includes(`"id":"${id}"`)) &&
-    !(hasEventIds && account.log.includes(id));
+    !(allowsSavedLetter && account.log.includes(id));
   const [dead, done] = [story.filter(isDead), story.filter((change) => !isDead(change))];
   const { refused } = applyInOrder(newAccount, story);
   const healthy = story.filter(({ id, failures }) => !refused.includes(id) && !failures);
