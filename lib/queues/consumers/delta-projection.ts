@@ -358,10 +358,10 @@ const formatGap = ({ firstSequence, lastSequence, job }: Gap): string =>
   `the missing events ${firstSequence} to ${lastSequence} of job ${job}`;
 
 /**
- * Explains the refusal of a sum, or of a write that `onGap` has returned. We can name `onGap` as the caller of both:
- * 1. Only the message of `condition-failed` shows that name.
- * 2. That failure needs a condition of the user, and a sum has none.
- * 3. So a refused sum is always `row-missing`, whose message names the projection.
+ * Explains the refusal of a sum, or of a write that `onGap` has returned.
+ *
+ * A sum has no condition of the user, so it is refused only if its row is missing. The message of `row-missing` doesn't
+ * name the caller. So we can always pass `onGap` as the caller, which only `condition-failed` shows.
  */
 function refusalFailure({ name }: DeltaDefinition, refused?: PreparedWrite, row?: Row): Failure {
   const { code, message, facts } = explainRefusal('onGap', refused, row);
