@@ -16,6 +16,19 @@ export async function sleepUntil(clock: Clock, time: Instant): Promise<void> {
   while (clock.now() < time) await clock.sleep(elapsed(clock.now(), time));
 }
 
+/** Returns the result of `work`, which must not reject, or `ifLate` at the deadline. The work itself goes on. */
+export function waitUntil<T>(
+  clock: Clock,
+  deadline: Instant,
+  work: Promise<T>,
+  ifLate: T,
+): Promise<T> {
+  return new Promise((resolve) => {
+    const cancelAlarm = clock.alarm(deadline, () => resolve(ifLate));
+    void work.finally(cancelAlarm).then(resolve);
+  });
+}
+
 /** The library's only source of randomness, for jitter and unique ids. */
 export interface Random {
   /** Returns a number that is at least 0 and less than 1. */

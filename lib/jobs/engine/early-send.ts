@@ -1,6 +1,7 @@
 import { isFailure } from '../../core/failures/failure.ts';
 import { redactMessage } from '../../core/failures/failure-text.ts';
 import type { Backend } from '../../core/ports/backend.ts';
+import { waitUntil } from '../../core/ports/clock.ts';
 import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import { failAll, type OutgoingMessage, type SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
@@ -46,7 +47,7 @@ class EarlySender {
     // The scope keeps the SDK from retrying after the timeout.
     const scope = { isOpen: () => clock.now() < deadline };
     const sending = this.#trySend(target, messages, scope);
-    const results = await this.#waitUntil(deadline, sending, failAll(messages, timeoutReason));
+    const results = await waitUntil(clock, deadline, sending, failAll(messages, timeoutReason));
     if (results === undefined) return leftToRelay;
     const failure = results.find((result) => result.kind !== 'sent');
     // Concurrent sends fail together, and only the first reports it.
@@ -64,13 +65,6 @@ class EarlySender {
 
   #isPaused(target: string, time: Instant): boolean {
     return time < (this.#pausedUntil.get(target) ?? 0);
-  }
-
-  #waitUntil<T>(deadline: Instant, sending: Promise<T>, ifLate: T): Promise<T> {
-    return new Promise((resolve) => {
-      const cancelAlarm = this.#backend.clock.alarm(deadline, () => resolve(ifLate));
-      void sending.finally(cancelAlarm).then(resolve);
-    });
   }
 
   /** Returns `undefined` if this function wasn't given the target's address. It isn't meant to send then. */

@@ -1,4 +1,5 @@
-// Runs a small story once, and then once for each fault at each step that it has passed, and for each pair of crashes.
+// Runs a small story once, and then once for each fault at each step that it has passed. A crash or a conflict is also
+// followed by a crash at each later step.
 // After each run, an operator follows the runbook, and the account must be that of a plain model.
 
 import { describe, expect, it } from 'vitest';
@@ -56,7 +57,7 @@ describe.each(Object.entries(setups))('with %s', (_, setup) => {
       expect(steps.filter(({ point }) => point === 'commit')).not.toEqual([]);
       for (const fault of steps.flatMap((step) => listFaults(step, setup))) {
         const passed = await runStory(story, setup, [fault]);
-        if (fault.kind !== 'crash') continue;
+        if (fault.kind !== 'crash' && fault.kind !== 'conflict') continue;
         for (const step of passed.slice(fault.index + 1))
           await runStory(story, setup, [fault, { ...step, kind: 'crash' }]);
       }
@@ -105,13 +106,14 @@ async function runStory(story: readonly Change[], setup: Setup, faults: readonly
 
   const stopInjecting = injectFaults(environment, faults);
   queue.setPaused(false);
-  await local.clock.advance(minutes(20));
+  await local.clock.advance(minutes(30));
   const steps = stopInjecting();
 
   // Under an event's id, a saved message is found only after its crashes are counted. So two crashes at its last
   // attempt make it a dead letter. Its redrive must then be skipped.
   const hasEventIds = isConsumer || typeof setup.inbox === 'object';
-  const allowsSavedLetter = hasEventIds && faults.length === 2;
+  const allowsSavedLetter =
+    hasEventIds && faults.filter(({ kind }) => kind === 'crash').length === 2;
   await followRunbook(environment, story, { allowsSavedLetter, title: JSON.stringify(faults) });
   return steps;
 }
