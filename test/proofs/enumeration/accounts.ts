@@ -31,7 +31,7 @@ const Change = z.object({
 export type Change = z.infer<typeof Change>;
 
 /** The business rule. It returns the same account if nothing changes. */
-export function decide(account: Account, change: Change): Account | 'refused' {
+function decide(account: Account, change: Change): Account | 'refused' {
   const { id, cents = 0, status = account.status } = change;
   if (account.cents + cents < 0) return 'refused';
   if (cents === 0 && status === account.status) return account;
