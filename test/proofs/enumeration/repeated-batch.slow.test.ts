@@ -48,21 +48,20 @@ const setups: Record<string, Setup> = {
 };
 
 describe.each(Object.entries(setups))('with %s', (_, setup) => {
-  it.each(Object.entries(stories))(
-    '%s survives each fault',
-    { timeout: 120_000 },
-    async (_, story) => {
-      const steps = await runStory(story, setup, []);
+  // A lone message that is retried takes the path of `handle` with `handleBatch`, and that of `inbox.id` in a consumer.
+  const ownStories = Object.entries(stories).filter(([, story]) => !setup.code || story.length > 1);
 
-      expect(steps.filter(({ point }) => point === 'commit')).not.toEqual([]);
-      for (const fault of steps.flatMap((step) => listFaults(step, setup))) {
-        const passed = await runStory(story, setup, [fault]);
-        if (fault.kind !== 'crash' && fault.kind !== 'conflict') continue;
-        for (const step of passed.slice(fault.index + 1))
-          await runStory(story, setup, [fault, { ...step, kind: 'crash' }]);
-      }
-    },
-  );
+  it.each(ownStories)('%s survives each fault', { timeout: 120_000 }, async (_, story) => {
+    const steps = await runStory(story, setup, []);
+
+    expect(steps.filter(({ point }) => point === 'commit')).not.toEqual([]);
+    for (const fault of steps.flatMap((step) => listFaults(step, setup))) {
+      const passed = await runStory(story, setup, [fault]);
+      if (fault.kind !== 'crash' && fault.kind !== 'conflict') continue;
+      for (const step of passed.slice(fault.index + 1))
+        await runStory(story, setup, [fault, { ...step, kind: 'crash' }]);
+    }
+  });
 });
 
 /** A function makes one step before and one after each of its requests. */
@@ -106,14 +105,15 @@ async function runStory(story: readonly Change[], setup: Setup, faults: readonly
 
   const stopInjecting = injectFaults(environment, faults);
   queue.setPaused(false);
-  await local.clock.advance(minutes(30));
+  await local.runUntilIdle({ timeout: minutes(30) });
+  // A late request or a frozen worker can still act when the queue is empty.
+  if (faults.some(({ kind }) => /arrive|freeze/.test(kind))) await local.clock.advance(minutes(10));
   const steps = stopInjecting();
 
-  // Under an event's id, a saved message is found only after its crashes are counted. So two crashes at its last
+  // Under an `inbox.id`, a saved message is found only after its crashes are counted. So two crashes at its last
   // attempt make it a dead letter. Its redrive must then be skipped.
-  const hasEventIds = isConsumer || typeof setup.inbox === 'object';
   const allowsSavedLetter =
-    hasEventIds && faults.filter(({ kind }) => kind === 'crash').length === 2;
+    typeof setup.inbox === 'object' && faults.filter(({ kind }) => kind === 'crash').length === 2;
   await followRunbook(environment, story, { allowsSavedLetter, title: JSON.stringify(faults) });
   return steps;
 }
@@ -175,6 +175,7 @@ async function followRunbook(
   expect(done, title).toEqual(expect.arrayContaining(healthy));
   expect(account, title).toEqual(applyInOrder(newAccount, done).account);
 
+  if (deadLetters.isEmpty()) return;
   await removeDeadLetters(source, 'redrive', { queue: 'changes', limit: 10 });
   expect(await settle(), title).toEqual(applyInOrder(account, dead).account);
 }
