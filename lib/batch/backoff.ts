@@ -12,7 +12,7 @@ import type { Visibility } from '../core/ports/visibility.ts';
 import { durations } from '../core/resources/resources.ts';
 import { add, type Duration, max, seconds, zero } from '../core/time.ts';
 import { toFields } from '../core/values/fields.ts';
-import type { Outcome } from './run-batch.ts';
+import type { Outcome } from './outcome.ts';
 import type { ProcessMessage } from './sqs-handler.ts';
 import { type Message, readReceiveCount } from './sqs-messages.ts';
 

@@ -1,8 +1,8 @@
 import type { HandlerContext, MessageContext } from '../core/invocation/handler-context.ts';
 import { runToEnd } from '../core/invocation/run-to-end.ts';
 import { type CheckedAnswer, isRetryLater, type MessageAnswer } from './answers.ts';
+import type { Outcome } from './outcome.ts';
 import type { BatchPromise, HandlerPromise, UnknownPromise } from './returned-values.ts';
-import type { Outcome } from './run-batch.ts';
 import type { Message } from './sqs-messages.ts';
 
 /** Your code: a function for one message or event, or one for several. */

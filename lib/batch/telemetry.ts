@@ -5,7 +5,7 @@ import { instrument } from '../core/telemetry/instrument.ts';
 import type { MessageFields, TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
 import { findJobKey } from './event-body.ts';
-import type { Outcome } from './run-batch.ts';
+import type { Outcome } from './outcome.ts';
 import { isRedriven } from './sqs-messages.ts';
 
 /** The parts of an SQS message or a stream record that telemetry uses. */

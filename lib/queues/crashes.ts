@@ -1,8 +1,8 @@
 // No failure can be counted after a message has killed its process, so its start is recorded beforehand. A message with
 // a start but no end is a suspect, which isolation.ts runs alone.
 
+import type { Outcome } from '../batch/outcome.ts';
 import { isLastReceive } from '../batch/receives.ts';
-import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { emitMessageOutcome } from '../batch/telemetry.ts';
 import { type Failure, fatal } from '../core/failures/failure.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { resolveBatchPolicy } from '../../lib/batch/options.ts';
-import { type Outcome, runBatch } from '../../lib/batch/run-batch.ts';
+import type { Outcome } from '../../lib/batch/outcome.ts';
+import { runBatch } from '../../lib/batch/run-batch.ts';
 import { parseSqsRecord } from '../../lib/batch/sqs-messages.ts';
 import { transient } from '../../lib/core/failures/failure.ts';
 import { seconds } from '../../lib/core/time.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Outcome } from '../../lib/batch/run-batch.ts';
+import type { Outcome } from '../../lib/batch/outcome.ts';
 import { createSqsHandler } from '../../lib/batch/sqs-handler.ts';
 import { transient } from '../../lib/core/failures/failure.ts';
 import { type MessageContext, runWithDeadline } from '../../lib/core/invocation/handler-context.ts';

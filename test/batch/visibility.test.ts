@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { UnacknowledgedOutcome } from '../../lib/batch/run-batch.ts';
+import type { UnacknowledgedOutcome } from '../../lib/batch/outcome.ts';
 import { parseSqsRecord } from '../../lib/batch/sqs-messages.ts';
 import { planVisibility } from '../../lib/batch/visibility.ts';
 import { transient } from '../../lib/core/failures/failure.ts';

@@ -10,8 +10,8 @@ import type { Visibility } from '../../core/ports/visibility.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { type Duration, multiply, zero } from '../../core/time.ts';
 import { shortestDelay } from '../backoff.ts';
+import type { Outcome } from '../outcome.ts';
 import { isLastReceive, spaceOutFollowers } from '../receives.ts';
-import type { Outcome } from '../run-batch.ts';
 import { type Message, readReceiveCount } from '../sqs-messages.ts';
 import { deferredOutcome } from './delays.ts';
 

@@ -1,10 +1,10 @@
 import { shortestDelay } from '../../batch/backoff.ts';
 import { checkMargin } from '../../batch/options.ts';
+import type { Outcome } from '../../batch/outcome.ts';
 import { requireDeadLetterTarget, sendToDeadLetterQueue } from '../../batch/retries/dead-letter.ts';
 import { deferredOutcome, handleInfrastructureError } from '../../batch/retries/delays.ts';
 import { Isolation } from '../../batch/retries/isolation.ts';
 import { type RetryPolicy, resolveRetryPolicy } from '../../batch/retries/retry-policy.ts';
-import type { Outcome } from '../../batch/run-batch.ts';
 import { createSqsHandler, type ProcessMessage, type SqsHandler } from '../../batch/sqs-handler.ts';
 import type { Message } from '../../batch/sqs-messages.ts';
 import { assertNever } from '../../core/assert-never.ts';
