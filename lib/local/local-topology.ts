@@ -58,6 +58,7 @@ function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
     fifo: name.endsWith('.fifo'),
     uses: [],
     canBlock: false,
+    hasInboxId: false,
     '~createHandler': () => handler,
   };
 }

@@ -35,6 +35,7 @@ export function defineQueues<Name extends string>(
       ...resolveDefinition('queue', { name: name.replace(/\.fifo$/, '') }),
       kind: 'queue',
       fifo: name.endsWith('.fifo'),
+      hasInboxId: false,
       uses,
       '~createHandler': factory,
     }),
