@@ -44,7 +44,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'node:events': ['worker'],
   'node:http': ['aws'],
   'node:stream': ['jobs/handler/write-file.ts', 'aws'],
-  'node:util': ['jobs/tables/items.ts', 'local'],
+  'node:util': ['jobs/tables/defaults.ts', 'local'],
   'node:async_hooks': ['core/telemetry', 'jobs', 'local'],
   'node:worker_threads': ['local'],
   'node:timers': ['local/time'],

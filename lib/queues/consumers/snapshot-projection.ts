@@ -12,6 +12,7 @@ import { type PrimaryKey, resolveTable, type TableReference } from '../../core/p
 import { durations } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { type Instant, timeToLive } from '../../core/time.ts';
+import { copyArgument } from '../../core/values/copy-argument.ts';
 import { rowFormat } from '../../core/values/dynamodb-json.ts';
 import { checkValue } from '../../core/values/values.ts';
 import type { KeyOf } from '../../jobs/tables/define-table.ts';
@@ -88,7 +89,8 @@ export async function applySnapshot(
     const { name, definedTable } = snapshot;
     checkFields(name, change.fields);
     const row = { ...change.fields, ...change.key };
-    if (definedTable) await parseItem(definedTable, row, `the row of projection "${name}"`);
+    if (definedTable)
+      await parseItem(definedTable, copyArgument(row), () => `the row of projection "${name}"`);
   }
 
   const { subject: job, incarnation, version } = envelope;
