@@ -4,20 +4,22 @@ import type { Duration } from '../core/time.ts';
 /** How a message ended in this invocation. */
 export type Outcome = AcknowledgedOutcome | UnacknowledgedOutcome;
 
-/** SQS deletes the message, and its group goes on. */
-type AcknowledgedOutcome =
+/** SQS deletes the message. Its group goes on, unless `stopsGroup` returns the later messages to the queue. */
+export type AcknowledgedOutcome =
   | {
       readonly kind: 'done';
       /** The message was processed before, so it had no effect this time. */
       readonly duplicate?: true;
       /** The id by which an inbox has recognized the duplicate. */
       readonly inboxId?: string;
+      readonly stopsGroup?: true;
     }
   /** The message is now stored in the dead-letter queue. */
   | {
       readonly kind: 'dead-lettered';
       readonly failure: Failure;
       readonly attempt: number;
+      readonly stopsGroup?: true;
     };
 
 /**

@@ -50,11 +50,12 @@ export interface TelemetryEvents {
   'process-ended': { failure: Failure };
 
   /**
-   * A request to SQS failed. On Lambda, a message did not get its retry delay. A container usually repeats the request.
+   * A request to SQS failed, such as that for a retry delay, or the inbox could not record a message that has ended.
+   * `request` says which. No message is lost.
    */
   'queue-request-failed': {
     queue: string;
-    request: 'receive' | 'delete' | 'change-visibility';
+    request: 'receive' | 'delete' | 'change-visibility' | 'record';
     failure: Failure;
   };
   /** A worker could not change the protection of its ECS task, so scale-in may interrupt its work. */

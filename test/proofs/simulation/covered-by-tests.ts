@@ -75,10 +75,6 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
 
   // It does not use these options and operations.
-  'result batch/run-batch done': [
-    'test/postgres/inbox.postgres.test.ts',
-    'reports the id of a duplicate that it skips in a %s',
-  ],
   'result queues/consumers/delta-projection table': [
     'test/queues/consumers/delta-projection.test.ts',
     'is not resynced if the cursor has moved in the meantime',
