@@ -1,6 +1,7 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { Job, Table } from '../../../lib/index.ts';
-import { startLocal } from '../../../lib/local/index.ts';
+import { type Job, type Queue, seconds, type Table } from '../../../lib/index.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { fakeServer, loadExample } from './examples.ts';
 
 describe('"Read and write your tables"', () => {
@@ -46,5 +47,84 @@ describe('"Read and write your tables"', () => {
     expect(requests).toHaveLength(2);
     expect(await local.tables.get(wallets, ada)).toEqual({ ...ada, cents: 400, paidOut: 100 });
     expect(local.events(totalCents)).toMatchObject([{ data: { total: 400 } }]);
+  });
+});
+
+describe('"Read in a job that has steps", while a payment of 20 changes the wallet', () => {
+  const page = readFileSync('docs/guides/use-a-table.md', 'utf8');
+  const [readInStep] = /job\.step\('read'[^`]+/.exec(page) ?? [];
+  const [checkedWrite] = /\{ update: wallets, key, set: [^`]+/.exec(page) ?? [];
+  const readOutside = 'job.tables.get(wallets, key)';
+  const uncheckedWrite = '{ update: wallets, key, set: { cents: newBalance } }';
+  const addition = '{ update: wallets, key, add: { cents } }';
+
+  const { wallets } = loadExample<{ wallets: Table }>('wallets.ts');
+  const { payments } = loadExample<{ payments: Queue }>('payments.ts');
+  const ada = { ownerId: 'ada' };
+
+  /** Runs the edited payout on a wallet of 100. The payment comes one second after the job's start. */
+  async function runBesidePayment(
+    cents: number,
+    edit: (code: string) => string,
+    addFault: (local: LocalEnvironment) => void,
+  ) {
+    const { payOut } = loadExample<{ payOut: Job }>('pay-out.ts', { edit });
+    await using local = await startLocal({ jobs: [payOut], queues: [payments] });
+    await local.tables.commit([{ put: wallets, item: { ...ada, cents: 100 } }]);
+    addFault(local);
+
+    await local.jobs.submit(payOut, { key: 'a', input: { ...ada, cents } });
+    await local.clock.advance(seconds(1));
+    await local
+      .queue(payments)
+      .send({ eventId: 'e-1', accountId: 'ada', cents: 20 }, { group: 'ada' });
+    await local.runUntilIdle();
+
+    const job = await local.jobs.get(payOut, 'a');
+    return { status: job?.status, balance: local.row('wallets', ada)?.['cents'] };
+  }
+
+  const failBankOnce = () => fakeServer(503);
+  function delayStep(local: LocalEnvironment) {
+    fakeServer();
+    local.faults.slow('save', seconds(2));
+  }
+
+  it.each([
+    ['in a step is finished by its retry', readInStep, 'succeeded'],
+    ['outside a step refuses its own withdrawal', readOutside, 'failed'],
+  ])('a payout that checks the balance %s', async (_, read, status) => {
+    const check = `if ((await ${read}).cents < cents) throw require('lanekeeper').permanent('too-little', 'too little');`;
+    const edit = (code: string) => code.replace('await job.commit', `${check} $&`);
+
+    expect(await runBesidePayment(100, edit, failBankOnce)).toEqual({ status, balance: 20 });
+  });
+
+  describe.each([
+    ['before a retry', failBankOnce],
+    ['between the read and the write', delayStep],
+  ])('%s, a top-up of 10', (_, addFault) => {
+    it.each([
+      ['keeps the payment if it reads outside a step', readOutside, checkedWrite, 'succeeded', 130],
+      ['keeps the payment if it adds', readInStep, addition, 'succeeded', 130],
+      [
+        'loses the payment if it writes back a saved read',
+        readInStep,
+        uncheckedWrite,
+        'succeeded',
+        110,
+      ],
+      ['never succeeds if it checks a saved read', readInStep, checkedWrite, 'failed', 120],
+    ])('%s', async (_, read, write, status, balance) => {
+      const edit = (code: string) =>
+        code
+          .replace(
+            /await job\.commit[^;]+/,
+            `const wallet = await ${read}, newBalance = wallet.cents + cents`,
+          )
+          .replace(/writes: \[.*\]/, `writes: [${write}]`);
+
+      expect(await runBesidePayment(10, edit, addFault)).toEqual({ status, balance });
+    });
   });
 });
