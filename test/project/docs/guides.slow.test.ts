@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { examples, loadExample } from './examples.ts';
 import { pages } from './pages.ts';
 
@@ -20,12 +20,38 @@ describe('a guide', () => {
   });
 });
 
-describe.each(['invoice.test.ts', 'refunds.test.ts', 'shipments.test.ts'])(
+describe.each(['invoice.test.ts', 'queues.test.ts', 'shipments.test.ts'])(
   '%s of "Test it"',
   (name) => {
     loadExample(name);
   },
 );
+
+describe('a test of a queue in "Test it"', () => {
+  /** Runs the test whose title has this word, after an edit of it or of its queue. */
+  function runEdited(word: string, edit: (code: string) => string) {
+    return new Promise((resolve) => {
+      const it = (title: string, test: () => Promise<void>) =>
+        title.includes(word) && resolve(test());
+      loadExample('queues.test.ts', { edit, packages: { vitest: { it, expect, vi } } });
+    });
+  }
+
+  it('counts the two payments before the crash twice, if their inbox id changes with each delivery', async () => {
+    const edit = (code: string) =>
+      code.replace('body.eventId', "require('node:crypto').randomUUID()");
+
+    await expect(runEdited('crash', edit)).rejects.toMatchObject({ actual: { cents: 500 } });
+  });
+
+  it.each([
+    ['the fix', /.*the fix/, 'to deeply equal []'],
+    ['the redrive', /.*redrive\(\);/, 'to be called 2 times'],
+    ['the check of the response', /.*throw httpFailure.*/, 'http-422'],
+  ])('fails without %s', async (_, line, complaint) => {
+    await expect(runEdited('redrive', (code) => code.replace(line, ''))).rejects.toThrow(complaint);
+  });
+});
 
 describe('the simulation of "Test it"', () => {
   it('fails with the lines that the page shows', async () => {
