@@ -18,7 +18,7 @@ export type MessageCode<Item, Context, Answer = MessageAnswer> =
        * {@link BatchPromise} for its results.
        *
        * If it throws for several messages, no failure is counted, and it is called again for each of them alone.
-       * Redelivered messages always come alone.
+       * Redelivered messages always come alone, so choose a timeout that allows one call for each message of a batch.
        */
       handleBatch(messages: readonly Item[], context: Context): BatchPromise<Answer>;
       readonly handle?: never;

@@ -26,6 +26,10 @@ export interface HandlerContext {
    * If your code has read the signal and returns after it has fired, its work may be cut short. So that counts as if it
    * had thrown the reason. Only `retryLater(…)` stays valid, and a list of `handleBatch` that has more than
    * `undefined`.
+   *
+   * If your code ignores the signal and still runs, lanekeeper reports the finished messages to Lambda itself, and ends
+   * the process without returning to your middleware. Otherwise Lambda would freeze that code, and resume it after
+   * later messages. Nothing stops such code in a container or on Lambda Managed Instances.
    */
   readonly signal: AbortSignal;
   /** Returns the milliseconds until the deadline fires the signal. */

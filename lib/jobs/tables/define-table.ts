@@ -91,7 +91,7 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
       : 'DynamoDB must be able to store it');
   /** The name of a string attribute, or `{ name, type }` with the type `'number'` or `'binary'`. */
   readonly partitionKey: KeySetting<PK, Stored>;
-  /** Like `partitionKey`. @default none */
+  /** Like `partitionKey`, as in `{ name: 'sequence', type: 'number' }`. @default none */
   readonly sortKey?: KeySetting<SK, Stored>;
   /** The attribute with a row's expiry, in seconds since 1970. A projection's tombstones use it too. @default 'ttl' */
   readonly timeToLiveAttribute?: string;
