@@ -1,0 +1,152 @@
+// Advice that the guides give in a sentence. Each test follows it, and also shows what happens otherwise.
+
+import middy from '@middy/core';
+import type { KinesisStreamEvent } from 'aws-lambda';
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { createHandler } from '../../../lib/aws/index.ts';
+import {
+  type Definition,
+  defineJob,
+  defineQueue,
+  defineTable,
+  type Message,
+  seconds,
+  streamHandler,
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { contextWithoutDeadline } from '../../support/sqs-events.ts';
+
+const Event = z.object({ eventId: z.string() });
+type EventMessage = Message<z.infer<typeof Event>>;
+
+const carts = defineTable({
+  name: 'carts',
+  item: z.object({ id: z.string(), cents: z.int() }),
+  partitionKey: 'id',
+});
+const key = { id: 'ada' };
+const group = { group: 'ada' };
+
+describe('a payment whose answers are lost until its redrive', () => {
+  it.each<[number, string, (message: EventMessage) => unknown]>([
+    [1, 'from the body', ({ body }) => body.eventId],
+    [2, 'message.id', ({ id }) => id],
+    [2, 'the deduplication id', ({ record }) => record.attributes.MessageDeduplicationId],
+  ])('makes %i charges if its idempotency key is %s', async (count, _, chooseKey) => {
+    const charges = new Set();
+    let isFixed = false;
+    const payments = defineQueue({
+      name: 'payments',
+      schema: Event,
+      async handle(message) {
+        charges.add(chooseKey(message));
+        if (!isFixed) throw new Error('the answer is lost');
+      },
+    });
+    await using local = await startLocal({ queues: [payments] });
+    await local.queue(payments).send({ eventId: 'a' }, group);
+    await local.runUntilIdle();
+    expect(charges.size).toBe(1);
+
+    isFixed = true;
+    await local.queue(payments).redrive();
+    await local.runUntilIdle();
+
+    expect(local.telemetry('message-done')).toHaveLength(1);
+    expect(charges.size).toBe(count);
+  });
+});
+
+describe('a job that is submitted in done, with an input from a row that changes', () => {
+  const invoice = defineJob({ name: 'invoice', input: z.int(), async run() {} });
+
+  it.each([
+    ['is skipped with inbox.id', { inbox: { id: ({ body }: EventMessage) => body.eventId } }, []],
+    ['is a dead letter without inbox.id', {}, [{ code: 'job-key-conflict' }]],
+  ])("survives a crash, and the sender's repeat %s", async (_, settings, deadLetters) => {
+    const checkouts = defineQueue({
+      name: 'checkouts',
+      schema: Event,
+      uses: [carts, invoice],
+      ...settings,
+      async handle({ body }, { tables, done }) {
+        const cart = await tables.get(carts, key);
+        return done({ writes: [{ submit: invoice, key: body.eventId, input: cart?.cents ?? 0 }] });
+      },
+    });
+    await using local = await startLocal({ queues: [checkouts], jobs: [invoice] });
+    local.faults.crash({ at: 'submit', when: 'after' });
+
+    await local.queue(checkouts).send({ eventId: 'a' }, group);
+    await local.clock.advance(seconds(1));
+    await local.tables.commit([{ put: carts, item: { ...key, cents: 100 } }]);
+    await local.queue(checkouts).send({ eventId: 'a' }, group);
+    await local.runUntilIdle();
+
+    expect(local.triggeredFaults()).toHaveLength(1);
+    expect(local.events(invoice)).toMatchObject([{ type: 'invoice.succeeded' }]);
+    expect(local.queue(checkouts).deadLetters()).toMatchObject(deadLetters);
+  });
+});
+
+describe('a buffer whose first flush fails', () => {
+  it.each([
+    ['loses nothing', 'handle', ['a', 'b', 'c']],
+    ['loses the recorded messages', 'middleware', ['c']],
+  ])('%s if it is flushed in %s', async (_, place, expected) => {
+    const buffer: string[] = [];
+    const sent: string[] = [];
+    let flushes = 0;
+    async function flush() {
+      const ids = buffer.splice(0);
+      if (++flushes === 1) throw new Error('the partner is busy');
+      sent.push(...ids);
+    }
+    const clicks = defineQueue({
+      name: 'clicks',
+      schema: Event,
+      uses: [carts],
+      async handle({ body }) {
+        buffer.push(body.eventId);
+        if (place === 'handle') await flush();
+      },
+    });
+    const wrap = (definition: Definition) =>
+      middy(createHandler(definition), { timeoutEarlyInMillis: 0 }).after(flush);
+    await using local = await startLocal({ queues: [clicks], wrap });
+
+    for (const eventId of ['a', 'b', 'c']) await local.queue(clicks).send({ eventId }, group);
+    await local.runUntilIdle();
+
+    expect(sent).toEqual(expected);
+  });
+});
+
+describe('a stream whose records "active" and "closed" arrive again', () => {
+  it.each([
+    ['closed', 'every record'],
+    ['active', 'only changes'],
+  ])('leaves the account %s if its handler sends %s', async (expected, sends) => {
+    const partner = { status: 'active', usedKeys: new Set<string>() };
+    const handler = streamHandler({
+      source: 'kinesis',
+      parse: (text) => text,
+      async handle({ id, body }) {
+        if (sends === 'only changes' && partner.status === body) return;
+        if (!partner.usedKeys.has(id)) partner.status = body;
+        partner.usedKeys.add(id);
+      },
+    });
+    const Records = ['active', 'closed'].map((status, index) => ({
+      eventID: `shardId-0:${index}`,
+      kinesis: { sequenceNumber: `${index}`, partitionKey: 'ada', data: btoa(status) },
+    }));
+    const event = { Records } as KinesisStreamEvent;
+
+    await handler(event, contextWithoutDeadline);
+    await handler(event, contextWithoutDeadline);
+
+    expect(partner.status).toBe(expected);
+  });
+});
