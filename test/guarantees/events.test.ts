@@ -101,8 +101,7 @@ describe('a projection', () => {
     expect(await readRows()).toMatchObject([{ sequence: 3 }, { sum: 1 + 2 + 3 }]);
     expect(local.telemetry('gap-filled')).toMatchObject([{ firstSequence: 2, lastSequence: 2 }]);
 
-    const { body = '', group = '' } = local.queue(board).deadLetters()[0] ?? {};
-    await local.queue(board).send(JSON.parse(body), { group });
+    await local.queue(board).redrive();
     await local.runUntilIdle();
 
     expect(await readRows()).toMatchObject([{ sequence: 3 }, { sum: 1 + 2 + 3 }]);
