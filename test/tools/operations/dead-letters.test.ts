@@ -5,7 +5,8 @@ import {
 } from '../../../lib/tools/operations/queues/actions.ts';
 import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
 import { removeDeadLetters } from '../../../lib/tools/operations/queues/redrive.ts';
-import { startShop } from './queue-shop.ts';
+import { createCli, splitLines } from '../../support/cli.ts';
+import { shareDeadLetterQueue, startShop } from './queue-shop.ts';
 
 type Shop = ReturnType<typeof startShop>;
 
@@ -103,7 +104,14 @@ describe('a redrive', () => {
     const removal = await removeDeadLetters(shop.source, 'redrive', { queue: 'mails', limit: 100 });
     await shop.work();
 
-    expect(removal).toEqual({ count: 4, matched: 4, passedOver: 0, copies: 1 });
+    expect(removal).toEqual({
+      count: 4,
+      matched: 4,
+      passedOver: 0,
+      unseen: 0,
+      otherQueues: new Set(),
+      copies: 1,
+    });
     expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1', 'A2'], []]);
   });
 
@@ -156,5 +164,82 @@ describe('a purge', () => {
     expect(listBodies(shop)).toEqual(['A1', 'A3', 'B1']);
     await applyQueueAction(shop.source, action);
     expect(listBodies(shop)).toEqual(['B1']);
+  });
+});
+
+describe('the dead letters of another queue', () => {
+  const note = 'The dead-letter queue also has messages from refunds.fifo, which were left alone.';
+
+  it.each([
+    ['redrive', 'Sent back'],
+    ['purge', 'Deleted'],
+  ] as const)('stay after a %s in the console, which says so', async (kind, verb) => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1', 'A2', 'A3');
+    const source = shareDeadLetterQueue(shop.source, 'A2');
+
+    const first = await applyQueueAction(source, { ...redriveAll(shop), kind });
+    const second = await applyQueueAction(source, { ...redriveAll(shop), kind });
+
+    expect(first.message).toEqual([`${verb} 2 dead letters. ${note}`]);
+    expect(second).toEqual({ kind: 'unchanged', message: [expect.stringContaining(note)] });
+    expect(listBodies(shop)).toEqual(['A2']);
+  });
+
+  it("are not in the console's list, which is complete without them", async () => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1', 'A2');
+
+    const list = await listDeadLetters(shareDeadLetterQueue(shop.source, 'A1'), 'mails');
+
+    expect(list).toMatchObject({ kind: 'read', value: [{ body: '"A2"' }], note });
+  });
+
+  it('can hide those behind them in their group, and the command then says that more may match', async () => {
+    await using shop = startShop();
+    const others = Array.from({ length: 10 }, (_, i) => `A${i}`);
+    await shop.fail('mails', ...others, 'A10');
+    const lanekeeper = createCli(shareDeadLetterQueue(shop.source, ...others));
+
+    const { stderr } = await lanekeeper('dead-letters purge mails --all');
+
+    expect(splitLines(stderr)).toEqual([
+      note,
+      expect.stringContaining('so more may match'),
+      'deleted 0 dead letters',
+    ]);
+  });
+});
+
+describe('a preview for 14 dead letters of one group, of which SQS shows ten', () => {
+  const bodies = Array.from({ length: 14 }, (_, i) => `A${i}`);
+  const andUpTo = (count: number) => `, and up to about ${count} more that SQS did not show`;
+
+  it.each([
+    ['purge mails --all', `would delete 10 dead letters${andUpTo(4)}`],
+    ['redrive mails --json', `would send back 10 dead letters${andUpTo(4)}`],
+    ['redrive mails --limit 12', `would send back 10 dead letters${andUpTo(2)}`],
+    ['redrive mails --limit 3', 'would send back 3 dead letters'],
+    ['purge mails --id unseen', `would delete 0 dead letters${andUpTo(1)}`],
+  ])('ends with the most that "%s" can remove', async (line, lastLine) => {
+    await using shop = startShop();
+    await shop.fail('mails', ...bodies);
+
+    const { stderr } = await createCli(shop.source)(`dead-letters ${line} --dry-run`);
+
+    expect(splitLines(stderr).at(-1)).toBe(lastLine);
+  });
+
+  it("counts all of them in the console's dialog, even while somebody lists them", async () => {
+    await using shop = startShop();
+    await shop.fail('mails', ...bodies);
+    await shop.source.queues.receive('mails-dead.fifo');
+
+    const { effects } = await previewQueueAction(shop.source, {
+      ...redriveAll(shop),
+      kind: 'purge',
+    });
+
+    expect(effects.flat()[0]).toContain('This deletes about 14 dead letters');
   });
 });

@@ -64,5 +64,17 @@ export function startShop() {
   };
 }
 
+/** Queues in memory never share a dead-letter queue. With this source, SQS has moved `bodies` from `refunds.fifo`. */
+export function shareDeadLetterQueue(source: Source, ...bodies: readonly string[]): Source {
+  async function receive(queue: string) {
+    const records = await source.queues.receive(queue);
+    for (const { body, attributes } of records)
+      if (bodies.includes(JSON.parse(body)))
+        attributes.DeadLetterQueueSourceArn = 'arn:aws:sqs:local:000000000000:refunds.fifo';
+    return records;
+  }
+  return { ...source, queues: { ...source.queues, receive } };
+}
+
 export const listTitles = (alerts: readonly Alert[]) =>
   alerts.map(({ title }) => formatText(title));

@@ -4,7 +4,7 @@ import type { Instant } from '../../../core/time.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import type { Failing } from '../../../queues/failure-rows.ts';
 import type { Log } from '../aws/logs.ts';
-import type { Section } from '../section.ts';
+import type { Found, Section } from '../section.ts';
 import type { MessageAction } from './failing-messages.ts';
 
 /** A queue with its counts, which SQS only estimates. */
@@ -53,6 +53,11 @@ export interface FailingMessageView
 
 /** The error of a failing message. Its text and its facts may be personal. */
 export type MessageError = Pick<Failing, 'failure' | 'stack'>;
+
+/** `note` names the other queues whose dead letters were left out. */
+export type DeadLetterList = Found<readonly DeadLetterView[]> & {
+  readonly note?: string | undefined;
+};
 
 export interface DeadLetterView {
   readonly id: string;

@@ -3,6 +3,7 @@
 import { type Duration, minutes, seconds } from 'lanekeeper';
 import { describe, it, onTestFinished } from 'vitest';
 import { createJobId } from '../../../../lib/jobs/row/job-row.ts';
+import { shareDeadLetterQueue, startShop } from '../../operations/queue-shop.ts';
 import { serve, useBrowser } from './open-console.ts';
 import { sceneAddresses, startScene } from './scene.ts';
 
@@ -54,6 +55,23 @@ describe('on a deployment with --write', () => {
     await press('Purge all', stackName);
 
     await expectAfter(seconds(30), 'There are no dead letters');
+  });
+
+  it("says that it leaves another queue's dead letters alone, in the list, the dialog and the result", async () => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1', 'A2', 'B1');
+    const source = shareDeadLetterQueue(shop.source, 'B1');
+    const url = await serve({ getSource: () => source, canWrite: true });
+    const page = await openTab();
+    await page.goto(url + sceneAddresses['dead-letters']);
+
+    await page.getByRole('button', { name: 'Show failures and bodies' }).click();
+    await page.getByText('from refunds.fifo, which were left alone').waitFor();
+    await page.getByRole('button', { name: 'Redrive all…' }).click();
+    await page.getByText('from other queues are left alone').waitFor();
+    await page.locator('dialog [type=submit][aria-disabled=false]').click();
+
+    await page.getByText(/Sent back 2 dead letters.*refunds.fifo/).waitFor();
   });
 
   it('runs a failed job with its corrected input', async () => {

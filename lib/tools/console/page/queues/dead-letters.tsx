@@ -1,6 +1,9 @@
 import { formatCount } from '../../../operations/format.ts';
-import type { DeadLetterView, QueueView } from '../../../operations/queues/views.ts';
-import type { Section } from '../../../operations/section.ts';
+import type {
+  DeadLetterList,
+  DeadLetterView,
+  QueueView,
+} from '../../../operations/queues/views.ts';
 import { code, say, time } from '../../../operations/text.ts';
 import { api, readBody } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
@@ -14,7 +17,7 @@ import { QueueButton } from './queue-button.tsx';
 
 /** To list dead letters, the server must receive them, which hides them from others. So only a click does it. */
 export function DeadLetters({ queue, count }: { queue: string; count: QueueView['deadLetters'] }) {
-  const listing = useRequest<Section<readonly DeadLetterView[]> | undefined>();
+  const listing = useRequest<DeadLetterList | undefined>();
   const until = useNow();
   const list = () => listing.start(() => readBody(api['dead-letters'].$post({ json: { queue } })));
   const forget = () => listing.start(async () => undefined);
@@ -47,7 +50,7 @@ export function DeadLetters({ queue, count }: { queue: string; count: QueueView[
         <ListSection
           section={listing.result}
           subject="the dead letters"
-          empty="SQS returned no dead letter. Somebody else may be reading them."
+          empty="SQS returned no dead letter of this queue."
         >
           {(letters) => (
             <ul class="findings">
@@ -58,6 +61,7 @@ export function DeadLetters({ queue, count }: { queue: string; count: QueueView[
           )}
         </ListSection>
       )}
+      {listing.result?.note && <p class="note">{listing.result.note}</p>}
     </Card>
   );
 }
