@@ -91,8 +91,7 @@ async function dropComputed(
   const taken: Attribute[] = [];
   for (const attribute of attributes)
     if (await isTakenFromRow(put, attribute, attributes)) taken.push(attribute);
-  // A value that is computed from the time looks taken if the clock has ticked. But then it no longer reads back.
-  const kept = await dropTransformed(put, taken);
+  const kept = await dropChanged(put, taken);
   return kept.length === attributes.length ? kept : dropComputed(put, kept);
 }
 
@@ -109,7 +108,7 @@ async function isTakenFromRow(put: Put, [name, value]: Attribute, all: readonly 
   for (const other of [...listSimilarValues(value), []]) {
     try {
       const read = await put.parseWith([...all, [name, other]]);
-      if (read[name] !== value) return true;
+      if (!Object.is(read[name], value)) return true;
       isIgnored = true;
     } catch (error) {
       isRefused ||= isFailure(error, 'item-invalid');
@@ -124,4 +123,16 @@ function listSimilarValues(value: unknown): readonly unknown[] {
   if (typeof value !== 'string') return [!value];
   const last = (value.at(-1) ?? '1').charCodeAt(0);
   return [last + 1, last - 1].map((code) => value.slice(0, -1) + String.fromCharCode(code));
+}
+
+/**
+ * Keeps the attributes that a read still returns as we would store them. Say `daysLeft` is computed from the clock and
+ * the default `createdAt`. If the clock ticks while we try other values, `daysLeft` seems to be taken from the row.
+ * It drops out here. `createdAt` stays, which it wouldn't if we compared the whole row.
+ */
+async function dropChanged(put: Put, attributes: readonly Attribute[]) {
+  if (attributes.length === 0) return attributes;
+  const read = await put.parseWith(attributes).catch(() => undefined);
+  if (read === undefined) return dropTransformed(put, attributes);
+  return attributes.filter(([name, value]) => read[name] === value);
 }

@@ -73,15 +73,15 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * DynamoDB is a `Set`, and a binary value is a `Uint8Array`.
    *
    * A `put` stores its whole item, and the defaults of texts, numbers and booleans. To find those, it runs the schema
-   * several times. If a default is a list or a bigint, or a transform changes it, pass the value in the item.
+   * a few times for each attribute that the schema adds. Pass a value in the item if its default is a list or a bigint,
+   * if it has a `catch`, or if a transform may change it, rename it or compare it with the clock.
    *
    * If the schema transforms the row:
    *
-   * - An attribute that it only computes isn't stored. So pass a `ttl` or an index's key in the item. An enum with
-   *   `catch` looks computed, so pass that too.
+   * - An attribute that it only computes isn't stored. So pass a `ttl` or an index's key in the item.
    * - A fallback such as `a ?? b` counts as a default, and is stored.
-   * - To keep a decrypted value out of the table, give it a name that the schema's input doesn't have. If you `put` a
-   *   row that you have read, take that value out first.
+   * - To keep a decrypted value out of the table, give it a name that the schema's input doesn't have, and set it last,
+   *   as in `{ ...row, iban }`. If you `put` a row that you have read, take that value out first.
    * - An `update` sees the stored row, before any migration. An `add` is lost if the migration overwrites its
    *   attribute, so first `put` such a row in the new format.
    */
