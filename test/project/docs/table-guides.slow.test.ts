@@ -100,6 +100,31 @@ describe('"Read in a job that has steps", while a payment of 20 changes the wall
     expect(await runBesidePayment(100, edit, failBankOnce)).toEqual({ status, balance: 20 });
   });
 
+  it('two payouts write back an attribute whose default was never stored', async () => {
+    const [condition] = /when: \[\{ paidOut[^`]+/.exec(page) ?? [];
+    const edit = (code: string) =>
+      code
+        .replace('await job.commit', `const wallet = await ${readOutside}; $&`)
+        .replace(
+          'add: { paidOut: cents }',
+          `set: { paidOut: wallet.paidOut + cents }, ${condition}`,
+        );
+    const { payOut } = loadExample<{ payOut: Job }>('pay-out.ts', { edit });
+    await using local = await startLocal({ jobs: [payOut], queues: [payments] });
+    await local
+      .queue(payments)
+      .send({ eventId: 'e-1', accountId: 'ada', cents: 20 }, { group: 'ada' });
+    await local.runUntilIdle();
+    delayStep(local);
+
+    for (const key of ['a', 'b'])
+      await local.jobs.submit(payOut, { key, input: { ...ada, cents: 10 } });
+    await local.runUntilIdle();
+
+    expect(local.telemetry('attempt-failed')).toHaveLength(1);
+    expect(local.row('wallets', ada)).toEqual({ ...ada, cents: 0, paidOut: 20 });
+  });
+
   describe.each([
     ['before a retry', failBankOnce],
     ['between the read and the write', delayStep],
