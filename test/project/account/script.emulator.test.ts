@@ -60,7 +60,14 @@ describe('npm run test:aws on MiniStack', { timeout: 1_200_000 }, () => {
     expect(report.text.match(/Known difference/g), stdout).toHaveLength(expected.length);
     expect(report.text, stdout).toContain('Errors of the script: 0.');
     expect(report.list('Passed')).toEqual(
-      expect.arrayContaining(['alarm-topic', 'children', 'faults', 'redrive', 'update']),
+      expect.arrayContaining([
+        'alarm-topic',
+        'children',
+        'faults',
+        'receive-count',
+        'redrive',
+        'update',
+      ]),
     );
     expect(report.list('Passed')).toEqual(
       expect.arrayContaining(['caller', 'file-link', 'row-missing', 'schedule', 'cleanup']),

@@ -70,6 +70,25 @@ export const queues: readonly Assumption[] = [
     },
   },
   {
+    id: 'receive-count',
+    claim:
+      'A message that SQS delivers again keeps its id, and has a receive count above 1. So only such a message is looked up by that id in the inbox',
+    source: 'API reference of ReceiveMessage, which calls the count approximate',
+    code: 'lib/queues/redelivery.ts',
+    method: 'Receives a batch, abandons it as a crash would, and receives it again',
+    async check(context) {
+      const QueueUrl = await createFifoQueue();
+      for (const body of ['first', 'second', 'third']) await send(context, QueueUrl, body);
+      const first = await receiveCounts(context, QueueUrl);
+      const second = await receiveCounts(context, QueueUrl);
+      const counts = [...first.keys()].flatMap((id) => second.get(id) ?? []);
+      assert.ok(counts.length > 0, 'No message came back with its id.');
+      const observed = `The messages came back with the counts ${counts.join(', ')}.`;
+      assert.ok(Math.min(...counts) > 1, observed);
+      return observed;
+    },
+  },
+  {
     id: 'receive-limit',
     claim:
       'SQS moves a message that was received too often to the dead-letter queue, and its group continues',
@@ -175,6 +194,25 @@ async function sendOrders(
 function send({ clients }: Context, QueueUrl: string, body: string) {
   const ids = { MessageGroupId: 'A', MessageDeduplicationId: body };
   return clients.sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: body, ...ids }));
+}
+
+/** Waits for a batch, which returns after a second. The result has the receive count for each message's id. */
+async function receiveCounts({ clients, signal }: Context, QueueUrl: string) {
+  const receive = new ReceiveMessageCommand({
+    QueueUrl,
+    MaxNumberOfMessages: 10,
+    MessageSystemAttributeNames: ['ApproximateReceiveCount'],
+    VisibilityTimeout: 1,
+    WaitTimeSeconds: 2,
+  });
+  const messages = await waitFor(signal, {
+    what: 'a batch of messages',
+    read: async () => (await clients.sqs.send(receive)).Messages ?? [],
+    until: ({ length }) => length > 0,
+  });
+  return new Map(
+    messages.map((each) => [each.MessageId, Number(each.Attributes?.ApproximateReceiveCount)]),
+  );
 }
 
 function fix({ backend }: Context, group: string) {
