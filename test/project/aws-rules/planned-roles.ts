@@ -14,7 +14,7 @@ import {
 } from '../../../lib/plan/access/statements.ts';
 import type { Config } from '../../../lib/plan/config/config.ts';
 import { describeDefinitions } from '../../../lib/plan/config/describe-config.ts';
-import { createPlan, type PlannedFunction } from '../../../lib/plan/plan.ts';
+import { createPlan, type PlannedFunction, type PlanSettings } from '../../../lib/plan/plan.ts';
 import type { AccessRequest } from './iam.ts';
 import { recordRequests } from './port-requests.ts';
 
@@ -26,11 +26,11 @@ interface Role extends Pick<PlannedFunction, 'id' | 'targets' | 'statements'> {
 /** By the name of the function in memory. */
 export type Roles = Readonly<Record<string, Role | undefined>>;
 
-export function planRoles(config: Config): Roles {
+export function planRoles(config: Config, settings?: PlanSettings): Roles {
   const description = describeDefinitions(config);
   const schedulesEntry = description.jobs.some((job) => job.hasSchedules) ? 'entry' : undefined;
   const project = { ...description, file: '', entries: {}, handWritten: [], schedulesEntry };
-  const { workers, builtIns } = createPlan(project);
+  const { workers, builtIns } = createPlan(project, settings);
   return {
     ...builtIns,
     [targets.wakeUps]: builtIns.timer,

@@ -5,6 +5,12 @@ import type { AccessRequest } from './iam.ts';
 
 const itemActions = { put: 'Put', update: 'Update', delete: 'Delete', check: 'ConditionCheck' };
 
+/** Every other target is a queue. */
+const sendActions: Readonly<Record<string, string>> = {
+  events: 'sns:Publish',
+  bus: 'events:PutEvents',
+};
+
 /** The adapter sends this header with every object, as the calls of the deployed stack show. */
 const upload = { 's3:ObjectCreationOperation': 'true', 's3:if-none-match': '*' };
 
@@ -66,7 +72,7 @@ export function recordRequests(
     sender: {
       ...sender,
       send: tap(sender.send, (resource) => ({
-        action: resource === 'events' ? 'sns:Publish' : 'sqs:SendMessage',
+        action: sendActions[resource] ?? 'sqs:SendMessage',
         resource,
       })),
       countMessages: tap(sender.countMessages, on('sqs:GetQueueAttributes')),
