@@ -63,7 +63,8 @@ function addFaultPoint(job: Job, shared: SharedParts, backend: Backend, gate: Fa
   const { clock, faults, hooks } = shared;
   return wrapRun(getDefinition(job), async (attempt, run) => {
     await gate.pass(['handle'], 'before');
-    const delay = faults.trigger('slow', ['handle'], gate.name)?.delay ?? hooks.jobDelay?.();
+    const delay =
+      faults.trigger('slow', ['handle'], gate.name)?.delay ?? hooks.jobDelay?.(gate.functionName);
     if (delay !== undefined) await backend.clock.sleep(delay);
     const result = await run(recordSteps(attempt, clock, hooks.onEffect));
     await gate.pass(['handle'], 'after');

@@ -30,7 +30,7 @@ export interface LambdaFunctionSettings<Event, Response> {
   readonly faults: FaultInjector;
   readonly activity: ActivityCounter;
   readonly clockSkews?: readonly number[];
-  readonly latency?: (() => Duration | undefined) | undefined;
+  readonly latency?: ((functionName: string) => Duration | undefined) | undefined;
   readonly wrapBackend?: SandboxContext['wrapBackend'];
   readonly onEffect?: EffectListener | undefined;
 }

@@ -34,7 +34,7 @@ export interface SandboxContext {
   readonly clock: Clock;
   /** Milliseconds by which the sandbox's clock is ahead. */
   readonly clockSkew: number;
-  readonly latency?: (() => Duration | undefined) | undefined;
+  readonly latency?: ((functionName: string) => Duration | undefined) | undefined;
   readonly wrapBackend?: WrapBackend | undefined;
 }
 
@@ -290,7 +290,7 @@ async function callService<T>(sandbox: SandboxContext, call: ServiceCall<T>): Pr
 
 async function applyLatency(sandbox: SandboxContext, points: readonly FaultPoint[]): Promise<void> {
   const { gate, faults, latency } = sandbox;
-  const delay = faults.trigger('slow', points, gate.name)?.delay ?? latency?.();
+  const delay = faults.trigger('slow', points, gate.name)?.delay ?? latency?.(gate.functionName);
   if (delay !== undefined) await sleepAndPass(sandbox, delay);
 }
 

@@ -1,5 +1,5 @@
 import { listKeyAttributes, resolveTable } from '../../core/ports/table.ts';
-import { tables } from '../../core/resources/resources.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import {
   addDuration,
@@ -16,11 +16,12 @@ import type { JobRow } from '../../jobs/row/job-row.ts';
 import { listDefinitions, listTables } from '../../plan/config/check-config.ts';
 import { assembleParts, type LocalParts, type SimulationHooks } from '../assemble.ts';
 import { findScheduleDueTime } from '../compute/rules.ts';
+import { toFunctionName } from '../local-topology.ts';
 import { readLocalJobs, startEnvironment } from '../start-local.ts';
 import { findCallingSandbox } from '../time/test-clock.ts';
 import { compareTraces } from './format-trace.ts';
 import type { Inspector, Scenario, ScenarioInstance, SimulatedEnvironment } from './plan.ts';
-import { createRandom, type Plan, type RandomDelay } from './plan.ts';
+import { createRandom, listUserQueues, type Plan, type RandomDelay } from './plan.ts';
 import { formatFault, getFaultEnd, scheduleFault } from './planned-fault.ts';
 import { Trace, type TraceLine } from './trace.ts';
 
@@ -30,6 +31,7 @@ interface SimulationRun {
   readonly counts: ReadonlyMap<string, number>;
   /** Describes the first check that failed. */
   readonly violation: string | undefined;
+  readonly cause: unknown;
 }
 
 /** Each row and object as JSON, by its name. */
@@ -68,14 +70,16 @@ export async function runPlan<Action>(
   };
 
   const instance = scenario.start(local);
+  let cause: unknown;
   try {
     await executePlan({ parts, local, trace, inspector }, scenario, instance, plan);
   } catch (error) {
+    cause = error;
     trace.fail(clock.now(), error instanceof Error ? error.message : String(error));
   }
   const lines = [...trace.lines];
   const endState = await readEndState(parts);
-  return { lines, endState, counts: new Map(trace.counts), violation: trace.violation };
+  return { lines, endState, counts: new Map(trace.counts), violation: trace.violation, cause };
 }
 
 /** Assembles an environment that reports everything to the trace and the inspector. */
@@ -91,9 +95,10 @@ function assembleCheckedParts<Action>(
     if (violation !== undefined) trace.fail(event.at, violation);
   }
   const config = scenario.getSettings(plan.actions);
+  const scales = findDelayScales(config);
   const hooks: SimulationHooks = {
-    latency: createDelaySource(plan.latency, seed ^ 0x5eed),
-    jobDelay: createDelaySource(plan.jobDelay, seed ^ 0xc0de),
+    latency: createDelaySource(plan.latency, seed ^ 0x5eed, scales),
+    jobDelay: createDelaySource(plan.jobDelay, seed ^ 0xc0de, scales),
     parallelizationFactor: plan.parallelizationFactor,
     // Sweeping less often than usual keeps runs of several days cheap.
     sweepInterval: hours(1),
@@ -114,11 +119,23 @@ function assembleCheckedParts<Action>(
   return { parts, inspector };
 }
 
+/** A plan's delays suit the default timeout. They shrink for a function with a shorter one, or healthy code would fail. */
+function findDelayScales(settings: LocalParts['settings']): ReadonlyMap<string, number> {
+  const scales = new Map<string, number>();
+  for (const queue of listUserQueues(settings)) {
+    const jobs = settings.jobs?.filter(({ name }) => queue.jobs.includes(name)) ?? [];
+    const shortest = Math.min(queue.timeout, ...jobs.map(({ timeout }) => timeout));
+    scales.set(toFunctionName(queue.localName), Math.min(1, shortest / durations.defaultTimeout));
+  }
+  return scales;
+}
+
 /** Delays have their own random source, so that drawing them shifts no other random value. */
-function createDelaySource({ probability, maxMs }: RandomDelay, seed: number) {
+function createDelaySource(delay: RandomDelay, seed: number, scales: ReadonlyMap<string, number>) {
   const random = createRandom(seed);
-  return (): Duration | undefined => {
-    if (random.fraction() >= probability) return undefined;
+  return (functionName: string): Duration | undefined => {
+    if (random.fraction() >= delay.probability) return undefined;
+    const maxMs = delay.maxMs * (scales.get(functionName) ?? 1);
     return milliseconds(1 + Math.floor(random.fraction() * maxMs));
   };
 }

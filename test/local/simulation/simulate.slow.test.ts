@@ -8,6 +8,7 @@ import {
   defineQueue,
   type Job,
   minutes,
+  seconds,
 } from '../../../lib/index.ts';
 import {
   type SimulateSettings,
@@ -83,6 +84,14 @@ describe('a simulation of a job that is not idempotent', () => {
     expect(result.reason).toBe('order-1 was charged 2 times');
   });
 
+  it('keeps the error of the check, with the values for the diff of expect', async () => {
+    const check = async () => expect(bank.charges).toEqual(['order-1']);
+
+    expect(await simulatePayment(pay, { check })).toMatchObject({
+      cause: { actual: ['order-1', 'order-1'], expected: ['order-1'] },
+    });
+  });
+
   it('shows the failing run as a diagram and as a trace', () => {
     const { diagram, trace } = result;
 
@@ -103,6 +112,42 @@ describe('a simulation of a job that is not idempotent', () => {
       expect(await simulatePayment(pay, { faults })).toMatchObject({ kind: 'passed' });
     },
   );
+});
+
+describe('a simulation with a short timeout', () => {
+  const empty = { input: v.object({ cents: v.number() }), async run() {} };
+  const other = defineJob({ ...empty, name: 'other', sharedQueue: 'small' });
+
+  it.each([{}, { runOn: 'container' }, { sharedQueue: 'small' }] as const)(
+    'passes a healthy job with %j',
+    async (settings) => {
+      const pay = defineJob({ ...empty, ...settings, name: 'pay', timeout: seconds(3) });
+
+      const result = await simulatePayment(pay, {
+        jobs: [pay, other],
+        seeds: 40,
+        check: async ({ jobs }) =>
+          expect((await jobs.get(pay, 'order-1'))?.status).toBe('succeeded'),
+      });
+
+      expect(result).toMatchObject({ kind: 'passed' });
+    },
+  );
+
+  it('is as hard as ever on the other jobs', async () => {
+    const pay = defineJob({ ...empty, name: 'pay' });
+    async function listEndTimes(timeout: number) {
+      const times: unknown[] = [];
+      await simulatePayment(pay, {
+        jobs: [pay, defineJob({ ...empty, name: 'idle', timeout: seconds(timeout) })],
+        seeds: 20,
+        check: async (local) => void times.push(local.telemetry('job-succeeded')[0]?.at),
+      });
+      return times;
+    }
+
+    expect(await listEndTimes(3)).toEqual(await listEndTimes(60));
+  });
 });
 
 describe('a simulation', () => {
