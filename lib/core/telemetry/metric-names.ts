@@ -9,7 +9,7 @@ export const metricsNamespace = 'lanekeeper';
  *
  * - `succeeded`, `failed`: jobs that have finished with that status
  * - `retried`: attempts of jobs that have failed or crashed, and are repeated
- * - `faults`: jobs that fail unexpectedly, work that keeps failing for 10 minutes, and scheduled runs that are lost
+ * - `faults`: unexpected failures and dead letters, work that keeps failing for 10 minutes, and lost scheduled runs
  * - `blocked`: reports of a blocked group
  * - `ran`: finished runs of `timer`, `cleanup`, `schedules` or `postgres`
  * - `events-late`: events and rows of PostgreSQL's outbox that are late or rejected

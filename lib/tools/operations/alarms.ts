@@ -1,3 +1,4 @@
+import { tables } from '../../core/resources/resources.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { elapsed, hours, minutes } from '../../core/time.ts';
 import { completeCommands, formatCommand } from './action.ts';
@@ -54,7 +55,8 @@ export function checkFiringAlarms(
     const causes = isTimer ? ['timer'] : (explanations[kind] ?? []);
     if (!isAbout(name) || recent.some((each) => causes.includes(each.kind) && isAbout(each.name)))
       return [];
-    return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(source, alarm, kind, subject);
+    if (isTimer) return reportStoppedTimer(source, alarm);
+    return reportAlarm(source, alarm, { kind, subject }, alerts);
   });
 }
 
@@ -70,17 +72,29 @@ function reportStoppedTimer(source: Source, { name, since }: FiringAlarm): Alert
 function reportAlarm(
   source: Source,
   { name, since, description }: FiringAlarm,
-  kind: string,
-  subject: string,
+  { kind, subject }: Record<'kind' | 'subject', string>,
+  alerts: readonly Alert[],
 ): Alert {
   const title = say`The alarm ${name} is firing`;
   // The description sends the reader to `status`, which is where they are.
   const meaning = description.replace(/ "lanekeeper status[^"]*" says more\./, '');
   const advice = {
-    Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why. Otherwise, search the timer's log for "job-overdue".`,
+    Failing: explainFailing(source, alerts, subject),
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
   const delay = kind === 'Failing' ? `${thresholds.quiet / minutes(1)} minutes` : '30 minutes';
   const detail = say`It began at ${time(since)}. If its cause is over, it clears within ${delay}. If not, ${advice ?? `this still holds: ${completeCommands(source, meaning)}`}`;
   return { kind: 'alarm', title, detail };
+}
+
+/**
+ * A new dead letter explains `Failing`, but an old one must not hide a crash. To learn their age, we would have to
+ * receive them, which hides them from a redrive. So the reader has to look.
+ */
+function explainFailing({ backend }: Source, alerts: readonly Alert[], name: string): string {
+  const hasDeadLetters = alerts.some((each) => each.kind === 'dead-letters' && each.name === name);
+  // A `fifoHandler` has no table, and its dead letters don't fire this alarm.
+  if (hasDeadLetters && backend.store.knows(tables.messages))
+    return `look at the dead letters first, because each unexpected one fires this alarm. If none explains it, search the log of ${name} for a crash.`;
+  return `the function ${name} probably crashes or can't start. Its log in CloudWatch says why. Otherwise, search the timer's log for "job-overdue".`;
 }

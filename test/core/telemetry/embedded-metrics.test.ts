@@ -1,14 +1,17 @@
+import * as v from 'valibot';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
 import { fatal } from '../../../lib/core/failures/failure.ts';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import { combineObservers } from '../../../lib/core/telemetry/index.ts';
 import type { TelemetryEvent } from '../../../lib/core/telemetry/telemetry-event.ts';
-import { minutes } from '../../../lib/core/time.ts';
-import { permanent } from '../../../lib/index.ts';
+import { minutes, seconds } from '../../../lib/core/time.ts';
+import { defineConsumer, defineJob, defineQueue, permanent } from '../../../lib/index.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
+import { applyMessageAction } from '../../../lib/tools/operations/queues/failing-messages.ts';
 import { extractMetrics } from '../../support/embedded-metrics.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 import { createQueueHandler, defineQueues } from '../../support/queues.ts';
 import { sampleEvents } from '../../support/telemetry-events.ts';
 
@@ -45,7 +48,7 @@ describe('a monitored function', () => {
     ['job-crashed', { job, failingFor: undefined }, []],
     ['row-malformed', { key: `job#${job}` }, ['faults shop copy-all 1']],
     ['scheduled-runs-skipped', { reason: 'late' }, ['faults shop copy 1']],
-    ['job-message-invalid', {}, ['faults shop own 1']],
+    ['message-dead-lettered', { failure: fatal('row-malformed', '') }, []],
     ['message-failed', { failingFor: minutes(9) }, []],
     ['message-failed', { failingFor: minutes(10) }, ['faults shop own 1']],
     ['outbox-measured', { oldest: minutes(4) }, ['ran shop own 1']],
@@ -97,6 +100,67 @@ describe('a monitored function', () => {
     await local.clock.advance(minutes(1));
 
     expect(extractMetrics(printed)).toEqual(['blocked shop own 1']);
+  });
+});
+
+describe.each(['lambda', 'container'] as const)('a dead letter on %s', (runOn) => {
+  function startFailing(error: Error) {
+    const handle = () => Promise.reject(error);
+    const order = defineJob({ name: 'order', input: v.null(), async run() {} });
+    const { local, source } = startLocalSource({
+      jobs: [order],
+      queues: [defineQueue({ name: 'mails', schema: v.null(), handle })],
+      consumers: [defineConsumer({ name: 'audit', events: order, handle })],
+      runOn,
+      observe: onAws({ observe() {} }).observe,
+    });
+    async function finish() {
+      await local.clock.advance(minutes(9));
+      const faults = extractMetrics(printed).filter((line) => line === 'faults shop own 1').length;
+      return { deadLetters: local.telemetry('message-dead-lettered').length, faults };
+    }
+    return {
+      local,
+      source,
+      order,
+      finish,
+      [Symbol.asyncDispose]: () => local[Symbol.asyncDispose](),
+    };
+  }
+
+  it.each([
+    ['is a fault after a bug', new TypeError('a bug'), 2],
+    ['is no fault after permanent', permanent('no-address', 'it is missing'), 0],
+  ])('of a queue or a consumer %s', async (_, error, faults) => {
+    await using shop = startFailing(error);
+
+    await shop.local.queue('mails.fifo').send(null, { group: 'a' });
+    await shop.local.jobs.submit(shop.order, { key: 'a', input: null });
+
+    expect(await shop.finish()).toEqual({ deadLetters: 2, faults });
+  });
+
+  it('is no fault if an operator has skipped the message', async () => {
+    await using shop = startFailing(new TypeError('a bug'));
+    await shop.local.queue('mails.fifo').send(null, { group: 'a' });
+    await shop.local.clock.advance(seconds(10));
+
+    await applyMessageAction(shop.source, {
+      kind: 'skip-message',
+      queue: 'mails',
+      group: 'a',
+      reason: 'spam',
+    });
+
+    expect(await shop.finish()).toEqual({ deadLetters: 1, faults: 0 });
+  });
+
+  it('is one fault if a message in the queue of a job names no job', async () => {
+    await using shop = startFailing(new TypeError('a bug'));
+
+    await shop.local.queue('job-order.fifo').send('no job', { group: 'a' });
+
+    expect(await shop.finish()).toEqual({ deadLetters: 1, faults: 1 });
   });
 });
 
