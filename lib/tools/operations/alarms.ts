@@ -1,9 +1,8 @@
-import { tables } from '../../core/resources/resources.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { elapsed, hours, minutes } from '../../core/time.ts';
 import { completeCommands, formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
-import { narrowCatalog } from './catalog.ts';
+import { isQueueOrConsumer, narrowCatalog } from './catalog.ts';
 import { found, readSection, type Section } from './section.ts';
 import type { FiringAlarm, Source } from './source.ts';
 import { say, time } from './text.ts';
@@ -55,8 +54,7 @@ export function checkFiringAlarms(
     const causes = isTimer ? ['timer'] : (explanations[kind] ?? []);
     if (!isAbout(name) || recent.some((each) => causes.includes(each.kind) && isAbout(each.name)))
       return [];
-    if (isTimer) return reportStoppedTimer(source, alarm);
-    return reportAlarm(source, alarm, { kind, subject }, alerts);
+    return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(source, alarm, kind, subject);
   });
 }
 
@@ -72,14 +70,14 @@ function reportStoppedTimer(source: Source, { name, since }: FiringAlarm): Alert
 function reportAlarm(
   source: Source,
   { name, since, description }: FiringAlarm,
-  { kind, subject }: Record<'kind' | 'subject', string>,
-  alerts: readonly Alert[],
+  kind: string,
+  subject: string,
 ): Alert {
   const title = say`The alarm ${name} is firing`;
   // The description sends the reader to `status`, which is where they are.
   const meaning = description.replace(/ "lanekeeper status[^"]*" says more\./, '');
   const advice = {
-    Failing: explainFailing(source, alerts, subject),
+    Failing: explainFailing(source, subject),
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
   }[kind];
   const delay = kind === 'Failing' ? `${thresholds.quiet / minutes(1)} minutes` : '30 minutes';
@@ -88,13 +86,11 @@ function reportAlarm(
 }
 
 /**
- * A new dead letter explains `Failing`, but an old one must not hide a crash. To learn their age, we would have to
- * receive them, which hides them from a redrive. So the reader has to look.
+ * For a queue or a consumer, we name both causes, because the count of its dead letters can't decide between them. An
+ * old dead letter may lie beside a new crash, and one that has fired the alarm may be redriven by now.
  */
-function explainFailing({ backend }: Source, alerts: readonly Alert[], name: string): string {
-  const hasDeadLetters = alerts.some((each) => each.kind === 'dead-letters' && each.name === name);
-  // A `fifoHandler` has no table, and its dead letters don't fire this alarm.
-  if (hasDeadLetters && backend.store.knows(tables.messages))
-    return `look at the dead letters first, because each unexpected one fires this alarm. If none explains it, search the log of ${name} for a crash.`;
-  return `the function ${name} probably crashes or can't start. Its log in CloudWatch says why. Otherwise, search the timer's log for "job-overdue".`;
+function explainFailing({ catalog }: Source, name: string): string {
+  return narrowCatalog(catalog, name).queues.some(isQueueOrConsumer)
+    ? `look for new dead letters of ${name}. If none explains it, search its log in CloudWatch for a crash or a failed start.`
+    : `the function ${name} probably crashes or can't start. Its log in CloudWatch says why. Otherwise, search the timer's log for "job-overdue".`;
 }

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { days } from '../../../lib/index.ts';
 import { createCli } from '../../support/cli.ts';
 import { startShop } from './queue-shop.ts';
@@ -15,7 +15,7 @@ describe('status, while the alarm Failing of a queue fires', () => {
 
     const output = await printStatus(shop);
 
-    expect(output).toMatch(/look at the dead letters first.*dead-letters list mails/s);
+    expect(output).toMatch(/look for new dead letters of mails.*dead-letters list mails/s);
     expect(output).not.toContain('probably crashes');
   });
 
@@ -24,22 +24,14 @@ describe('status, while the alarm Failing of a queue fires', () => {
     await shop.fail('mails', 'a1');
     await shop.local.clock.advance(days(1));
 
-    expect(await printStatus(shop)).toMatch(/mails\/Failing is firing\n.*crash/);
+    expect(await printStatus(shop)).toMatch(
+      /mails\/Failing is firing\n.*search its log.* for a crash/,
+    );
   });
 
-  it('suspects a crash if only another queue has dead letters', async () => {
+  it('does not blame a crash once the dead letters are gone', async () => {
     await using shop = startShop();
-    await shop.fail('webhooks', 'a1');
 
-    expect(await printStatus(shop)).toContain('mails probably crashes');
-  });
-
-  it('suspects a crash of a fifoHandler, whose dead letters never fire that alarm', async () => {
-    await using shop = startShop();
-    await shop.fail('mails', 'a1');
-    // A `QueueFunction` has no tables.
-    vi.spyOn(shop.source.backend.store, 'knows').mockReturnValue(false);
-
-    expect(await printStatus(shop)).toContain('mails probably crashes');
+    expect(await printStatus(shop)).toMatch(/clears within 45 minutes. If not, look for new dead/);
   });
 });
