@@ -48,6 +48,7 @@ describe('a monitored function', () => {
     ['job-crashed', { job, failingFor: undefined }, []],
     ['row-malformed', { key: `job#${job}` }, ['faults shop copy-all 1']],
     ['scheduled-runs-skipped', { reason: 'late' }, ['faults shop copy 1']],
+    ['job-message-invalid', {}, ['faults shop own 1']],
     ['message-dead-lettered', { failure: fatal('row-malformed', '') }, []],
     ['message-failed', { failingFor: minutes(9) }, []],
     ['message-failed', { failingFor: minutes(10) }, ['faults shop own 1']],
@@ -153,14 +154,6 @@ describe.each(['lambda', 'container'] as const)('a dead letter on %s', (runOn) =
     });
 
     expect(await shop.finish()).toEqual({ deadLetters: 1, faults: 0 });
-  });
-
-  it('is one fault if a message in the queue of a job names no job', async () => {
-    await using shop = startFailing(new TypeError('a bug'));
-
-    await shop.local.queue('job-order.fifo').send('no job', { group: 'a' });
-
-    expect(await shop.finish()).toEqual({ deadLetters: 1, faults: 1 });
   });
 });
 
