@@ -143,6 +143,7 @@ describe('a simulation with a short timeout', () => {
         seeds: 20,
         check: async (local) => void times.push(local.telemetry('job-succeeded')[0]?.at),
       });
+      expect(times).toEqual(Array(20).fill(expect.any(Number)));
       return times;
     }
 

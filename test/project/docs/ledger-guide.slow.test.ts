@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { days, type Json, type Queue, type Table } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
+import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 import { loadExample } from './examples.ts';
 
@@ -19,7 +20,7 @@ const otherPaid = { ...paid, eventId: 'e-5', paymentId: 'p-2', cents: 50 };
 
 /** Starts the page's two queues. Each of its actions returns when no work is left. */
 function startService({ webhooks, signUps, ...tables } = loadService()) {
-  const { local } = startLocalSource({ queues: [webhooks, signUps] });
+  const { local, source } = startLocalSource({ queues: [webhooks, signUps] });
   async function sendTo(queue: Queue, bodies: readonly Json[]) {
     for (const body of bodies) await local.queue(queue).send(body, group);
     await local.runUntilIdle();
@@ -30,7 +31,11 @@ function startService({ webhooks, signUps, ...tables } = loadService()) {
     signUp: () => sendTo(signUps, [{ ...ada, name: 'Ada' }]),
     send: (...events: readonly Json[]) => sendTo(webhooks, events),
     async redrive() {
-      await local.queue(webhooks).redrive();
+      await applyQueueAction(source, {
+        kind: 'redrive',
+        queue: 'webhooks',
+        until: local.clock.now(),
+      });
       await local.runUntilIdle();
     },
     listDeadLetters: () => local.queue(webhooks).deadLetters(),
