@@ -19,7 +19,7 @@
  *
  * A message that was received before always runs alone. Later results are dropped because they may build on the failed
  * message. If it becomes a dead letter, the rest of its group shares a new call. If it returns to the queue, the rest
- * returns with it.
+ * returns with it. The rest also returns behind a message that has ended, if the inbox can't record that.
  *
  * If a call for several messages fails as a whole, none of them loses an attempt, on either kind of queue:
  *

@@ -10,6 +10,8 @@
  * | `left: 100`, a plain default      | reads the same        | reads differently        | store it     |
  * | `price: 5`, made from 500 cents   | reads as 0.05         | (not tried)              | leave it out |
  * | `iban`, decrypted from `sealed`   | reads the same        | reads the same           | leave it out |
+ *
+ * This can err in both directions. The docstring of `item` in define-table.ts lists those schemas, and what to do.
  */
 
 import { isDeepStrictEqual } from 'node:util';

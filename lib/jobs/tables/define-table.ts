@@ -73,13 +73,17 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * DynamoDB is a `Set`, and a binary value is a `Uint8Array`.
    *
    * A `put` stores its whole item, and the defaults of texts, numbers and booleans. To find those, it runs the schema
-   * a few times for each attribute that the schema adds. Pass a value in the item if its default is a list or a bigint,
-   * if it has a `catch`, or if a transform may change it, rename it or compare it with the clock.
+   * a few times for each attribute that the schema adds. It can miss these defaults, so pass their values in the item:
+   *
+   * - a list or a bigint
+   * - one with a `catch`
+   * - one that a transform may change, rename or compare with the clock
    *
    * If the schema transforms the row:
    *
    * - An attribute that it only computes isn't stored. So pass a `ttl` or an index's key in the item.
-   * - A fallback such as `a ?? b` counts as a default, and is stored.
+   * - A fallback such as `a ?? b` counts as a default, and is stored. So may a computed attribute whose name the
+   *   schema's input has too.
    * - To keep a decrypted value out of the table, give it a name that the schema's input doesn't have, and set it last,
    *   as in `{ ...row, iban }`. If you `put` a row that you have read, take that value out first.
    * - An `update` sees the stored row, before any migration. An `add` is lost if the migration overwrites its

@@ -119,7 +119,7 @@ function assembleCheckedParts<Action>(
   return { parts, inspector };
 }
 
-/** A plan's delays suit the default timeout. They shrink for a function with a shorter one, or healthy code would fail. */
+/** A plan's delays suit the default timeout. They shrink with a shorter one, or healthy code would fail. */
 function findDelayScales(settings: LocalParts['settings']): ReadonlyMap<string, number> {
   const scales = new Map<string, number>();
   for (const queue of listUserQueues(settings)) {
