@@ -9,6 +9,9 @@ describe('"Read and write your tables"', () => {
   const { payOut } = loadExample<{ payOut: Job }>('pay-out.ts');
   const { totalCents } = loadExample<{ totalCents: Job }>('total-cents.ts');
   const ada = { ownerId: 'ada' };
+  const walletsWithBonus = `
+    const item = z.object({ ownerId: z.string(), cents: z.number().default(3) });
+    export const wallets = require('lanekeeper').defineTable({ name: 'wallets', item, partitionKey: 'ownerId' });`;
 
   loadExample('pay-out.test.ts');
 
@@ -31,6 +34,27 @@ describe('"Read and write your tables"', () => {
 
     expect(await local.jobs.get(edited, 'a')).toMatchObject({ status });
     expect(await local.tables.get(wallets, ada)).toMatchObject({ cents: 0 });
+  });
+
+  it.each([
+    ["keeps a default of 3 with `when: 'exists'`", ", when: 'exists'", 23],
+    ['loses a default of 3 without a condition', '', 20],
+  ])('a payment that comes before the put of its wallet %s', async (_, condition, cents) => {
+    const edit = (code: string) =>
+      code
+        .replace("import { wallets } from './wallets.ts';", walletsWithBonus)
+        .replace('add: { cents }', `$&${condition}`);
+    const edited = loadExample<{ payments: Queue; wallets: Table }>('payments.ts', { edit });
+    await using local = await startLocal({ queues: [edited.payments] });
+
+    await local
+      .queue(edited.payments)
+      .send({ eventId: 'e-1', accountId: 'ada', cents: 20 }, { group: 'ada' });
+    await local.clock.advance(seconds(1));
+    if (!local.row('wallets', ada)) await local.tables.commit([{ put: edited.wallets, item: ada }]);
+    await local.runUntilIdle();
+
+    expect(local.row('wallets', ada)).toEqual({ ...ada, cents });
   });
 
   it('withdraws once, although the worker crashes and the bank fails', async () => {
