@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type Job, type Queue, seconds, type Table } from '../../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { fakeServer, loadExample } from './examples.ts';
@@ -39,20 +39,25 @@ describe('"Read and write your tables"', () => {
   it.each([
     ["keeps a default of 3 with `when: 'exists'`", ", when: 'exists'", 23],
     ['loses a default of 3 without a condition', '', 20],
-  ])('a payment that comes before the put of its wallet %s', async (_, condition, cents) => {
+  ])('a payment that comes before a repeated sign-up %s', async (_, condition, cents) => {
     const edit = (code: string) =>
       code
         .replace("import { wallets } from './wallets.ts';", walletsWithBonus)
         .replace('add: { cents }', `$&${condition}`);
     const edited = loadExample<{ payments: Queue; wallets: Table }>('payments.ts', { edit });
     await using local = await startLocal({ queues: [edited.payments] });
+    const signUp = () =>
+      local.tables
+        .commit([{ put: edited.wallets, item: ada, when: 'absent' }])
+        .catch((error) => expect(error).toMatchObject({ code: 'condition-failed' }));
 
     await local
       .queue(edited.payments)
       .send({ eventId: 'e-1', accountId: 'ada', cents: 20 }, { group: 'ada' });
     await local.clock.advance(seconds(1));
-    if (!local.row('wallets', ada)) await local.tables.commit([{ put: edited.wallets, item: ada }]);
+    await signUp();
     await local.runUntilIdle();
+    await signUp();
 
     expect(local.row('wallets', ada)).toEqual({ ...ada, cents });
   });
@@ -78,6 +83,7 @@ describe('"Read in a job that has steps", while a payment of 20 changes the wall
   const page = readFileSync('docs/guides/use-a-table.md', 'utf8');
   const [readInStep] = /job\.step\('read'[^`]+/.exec(page) ?? [];
   const [checkedWrite] = /\{ update: wallets, key, set: [^`]+/.exec(page) ?? [];
+  const [equalOrAbsent] = /when: \[\{ paidOut[^`]+/.exec(page) ?? [];
   const readOutside = 'job.tables.get(wallets, key)';
   const uncheckedWrite = '{ update: wallets, key, set: { cents: newBalance } }';
   const addition = '{ update: wallets, key, add: { cents } }';
@@ -125,13 +131,12 @@ describe('"Read in a job that has steps", while a payment of 20 changes the wall
   });
 
   it('two payouts write back an attribute whose default was never stored', async () => {
-    const [condition] = /when: \[\{ paidOut[^`]+/.exec(page) ?? [];
     const edit = (code: string) =>
       code
         .replace('await job.commit', `const wallet = await ${readOutside}; $&`)
         .replace(
           'add: { paidOut: cents }',
-          `set: { paidOut: wallet.paidOut + cents }, ${condition}`,
+          `set: { paidOut: wallet.paidOut + cents }, ${equalOrAbsent}`,
         );
     const { payOut } = loadExample<{ payOut: Job }>('pay-out.ts', { edit });
     await using local = await startLocal({ jobs: [payOut], queues: [payments] });
@@ -147,6 +152,25 @@ describe('"Read in a job that has steps", while a payment of 20 changes the wall
 
     expect(local.telemetry('attempt-failed')).toHaveLength(1);
     expect(local.row('wallets', ada)).toEqual({ ...ada, cents: 0, paidOut: 20 });
+  });
+
+  it("the condition for a default doesn't bring back a deleted wallet", async () => {
+    const edit = (code: string) =>
+      code
+        .replace('await job.commit', `const wallet = await ${readOutside}; if (!wallet) return; $&`)
+        .replace('add: { paidOut: cents }', `set: { cents: 0, paidOut: cents }, ${equalOrAbsent}`);
+    const { payOut } = loadExample<{ payOut: Job }>('pay-out.ts', { edit });
+    await using local = await startLocal({ jobs: [payOut] });
+    await local.tables.commit([{ put: wallets, item: { ...ada, cents: 100 } }]);
+    using _ = vi.spyOn(globalThis, 'fetch').mockImplementation(async () => {
+      await local.tables.commit([{ delete: wallets, key: ada }]);
+      return new Response();
+    });
+
+    await local.jobs.submit(payOut, { key: 'a', input: { ...ada, cents: 100 } });
+    await local.runUntilIdle();
+
+    expect(local.row('wallets', ada)).toBeUndefined();
   });
 
   describe.each([
