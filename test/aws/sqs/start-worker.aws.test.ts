@@ -34,7 +34,6 @@ const deviations: Readonly<Record<string, readonly string[]>> = {
   ministack: ['returns the same messages for a repeated receive'],
   localstack: [
     'returns the same messages for a repeated receive',
-    'keeps an expired message behind a hidden one of its group',
     'reports an unknown receipt handle as lost',
   ],
 };

@@ -65,6 +65,8 @@ export function receiverContract(
         expect(await receive(receiver)).toEqual([]);
       }
       await receiver.delete([head]);
+      // LocalStack releases the next message at its next check for expired ones, which runs once a second.
+      await pass(seconds(2.5));
       expect(await receive(receiver)).toMatchObject([{ body: 'A2' }]);
     });
 
