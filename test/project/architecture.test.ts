@@ -174,6 +174,12 @@ describe('imports', () => {
   });
 });
 
+it('only runSchema calls the validate of a schema, whose rejection could end the process', () => {
+  const callers = sourceFiles.filter(({ text }) => /'~standard'\]\??\.validate/.test(text));
+
+  expect(callers.map(({ path }) => path)).toEqual(['lib/core/values/schema.ts']);
+});
+
 describe('mutable state at module level', () => {
   it('does not exist in lib/', () => {
     const libraryFiles = sourceFiles.filter(

@@ -164,7 +164,7 @@ describe('a row with a map of 2,000 entries', () => {
     { what: 'the schema migrates', entry: renamed, changes: {}, maxParses: 110 },
   ])('is not parsed again for each entry that $what', async ({ entry, changes, maxParses }) => {
     const schema = describeRow(entry);
-    const parse = vi.spyOn(schema['~standard'], 'validate');
+    const parse = vi.spyOn(schema, 'safeParseAsync');
     const unlisted = { GSI1PK: 'team' };
 
     const { row } = await putAgain(
