@@ -27,7 +27,7 @@ async function createQueues() {
   return { dead, orders, cancellations, run };
 }
 
-/** Lets SQS move one message of each queue, and sends a third dead letter as a handler does. All are in one group. */
+/** Lets SQS move one message of each queue, and sends a third dead letter that names no queue. All are in one group. */
 async function createMixedLetters() {
   const queues = await createQueues();
   const cancellationId = await makeSqsMove(queues.cancellations, 'cancellation');
@@ -46,9 +46,11 @@ async function makeSqsMove(QueueUrl: string, body: string) {
   return MessageId;
 }
 
-function send(QueueUrl: string, body: string) {
+function send(QueueUrl: string, body: string, MessageAttributes = {}) {
   const ids = { MessageGroupId: 'ada', MessageDeduplicationId: body };
-  return sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: body, ...ids }));
+  return sqs.send(
+    new SendMessageCommand({ QueueUrl, MessageBody: body, MessageAttributes, ...ids }),
+  );
 }
 
 const drainBodies = async (url: string) => (await drainQueue(url)).map(({ Body }) => Body);
@@ -84,6 +86,20 @@ describe('a dead letter that SQS has moved from another queue', () => {
 });
 
 describe('lanekeeper dead-letters', () => {
+  it('redrives what a handler has sent only to the queue in its reason', async () => {
+    const { run, dead, orders, cancellations } = await createQueues();
+    for (const [body, url] of Object.entries({ cancellation: cancellations, order: orders })) {
+      const StringValue = JSON.stringify({ code: 'bad', queue: url.split('/').at(-1) });
+      await send(dead, body, { lanekeeper: { DataType: 'String', StringValue } });
+    }
+
+    await run('redrive orders');
+    await run('redrive cancellations');
+
+    expect(await drainBodies(orders)).toEqual(['order']);
+    expect(await drainBodies(cancellations)).toEqual(['cancellation']);
+  });
+
   it('announces in a dry run all 14 dead letters of a group that it then purges', async () => {
     const { run, dead } = await createQueues();
     for (let n = 0; n < 14; n++) await send(dead, `${n}`);

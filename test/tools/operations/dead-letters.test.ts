@@ -186,6 +186,30 @@ describe('the dead letters of another queue', () => {
     expect(listBodies(shop)).toEqual(['A2']);
   });
 
+  it.each(['redrive', 'purge'] as const)(
+    'stay after a %s if their handler has sent them',
+    async (kind) => {
+      await using shop = startShop();
+      await shop.fail('mails', 'A1');
+      const { queues } = shop.source;
+      const { deadLetterQueue } = await queues.describe('mails.fifo');
+      const describeShared = async (queue: string) => ({
+        ...(await queues.describe(queue)),
+        deadLetterQueue,
+      });
+      const source = { ...shop.source, queues: { ...queues, describe: describeShared } };
+
+      const { message } = await applyQueueAction(source, {
+        ...redriveAll(shop),
+        kind,
+        queue: 'webhooks',
+      });
+
+      expect(message).toEqual([expect.stringContaining('from mails.fifo, which were left alone')]);
+      expect(listBodies(shop)).toEqual(['A1']);
+    },
+  );
+
   it("are not in the console's list, which is complete without them", async () => {
     await using shop = startShop();
     await shop.fail('mails', 'A1', 'A2');
