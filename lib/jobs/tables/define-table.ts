@@ -73,10 +73,11 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * DynamoDB is a `Set`, and a binary value is a `Uint8Array`.
    *
    * A `put` stores its whole item, and the defaults of texts, numbers and booleans. To find those, it runs the schema
-   * a few times for each attribute that the schema adds. It can miss these defaults, so pass their values in the item:
+   * a few times for each attribute that the schema adds, so your checks and transforms also get invented values. It
+   * can miss these defaults, so pass their values in the item:
    *
    * - a list or a bigint
-   * - one with a `catch`
+   * - one with `catch` or `coerce`, or in a union that migrates old rows
    * - one that a transform may change, rename or compare with the clock
    *
    * If the schema transforms the row:
@@ -85,7 +86,8 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * - A fallback such as `a ?? b` counts as a default, and is stored. So may a computed attribute whose name the
    *   schema's input has too.
    * - To keep a decrypted value out of the table, give it a name that the schema's input doesn't have, and set it last,
-   *   as in `{ ...row, iban }`. If you `put` a row that you have read, take that value out first.
+   *   as in `{ ...row, iban }`. If you `put` a row that you have read, take that value out first. A step that returns
+   *   the row saves that value with the job, so read and use it within one step, and don't return it.
    * - An `update` sees the stored row, before any migration. An `add` is lost if the migration overwrites its
    *   attribute, so first `put` such a row in the new format.
    */

@@ -127,6 +127,14 @@ export const unchecked: readonly Assumption[] = [
     method: "The test doesn't use the operator's policy",
   },
   {
+    id: 'fifo-queue-names',
+    claim:
+      "CloudFormation shortens a FIFO queue's generated name to fit 80 characters, including `.fifo`",
+    source: 'Concluded from the API reference of SQS, "CreateQueue", which allows no longer name',
+    code: 'lib/infra/queues/queue-pair.ts',
+    method: "The test doesn't try the longest names of a stack and a queue",
+  },
+  {
     id: 'other-setups',
     claim:
       'The grants suffice for an `encryptionKey`, a VPC, an ECS task and the relay of PostgreSQL',
