@@ -2,7 +2,7 @@ import { type Failure, unavailable } from '../core/failures/failure.ts';
 import type { Observer } from '../core/ports/backend.ts';
 import type { FunctionLimits } from '../core/resources/queue-limits.ts';
 import { environmentVariables, tables } from '../core/resources/resources.ts';
-import { isFiniteNumber, toFields } from '../core/values/fields.ts';
+import { isFiniteNumber, isTextMap, toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import type { Emulator } from './emulators.ts';
 
@@ -164,7 +164,7 @@ export function readOptionalNameMap(variable: string, env: EnvironmentVariables)
 
 function readNameMap(variable: string, env: EnvironmentVariables): NameMap {
   const value = tryParseJson(requireVariable(variable, env));
-  if (isNameMap(value)) return value;
+  if (isTextMap(value)) return value;
   throw malformedVariableFailure(variable, 'a JSON object of strings, such as {"jobs":"my-jobs"}');
 }
 
@@ -176,11 +176,6 @@ function requireVariable(variable: string, env: EnvironmentVariables): string {
     `the environment variable ${variable} is not set. In your stack, pass this function to grantSubmit for jobs, grantReadFiles for files or grantReadTables for tables, or give a container submitEnvironment(). Without CDK, set the variable or pass the names to onAws. To use "lanekeeper dev", load .lanekeeper/dev.env`,
     { facts: { variable } },
   );
-}
-
-export function isNameMap(value: unknown): value is NameMap {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
-  return Object.values(value).every((name) => typeof name === 'string' && name !== '');
 }
 
 export function malformedVariableFailure(variable: string, expected: string): Failure {

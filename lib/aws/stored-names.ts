@@ -4,8 +4,9 @@
 import { unavailable } from '../core/failures/failure.ts';
 import { type Bucket, readText } from '../core/ports/bucket.ts';
 import { storedNames } from '../core/resources/resources.ts';
+import { isTextMap } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
-import { isNameMap, type NameMap } from './settings.ts';
+import type { NameMap } from './settings.ts';
 
 /**
  * Replaces the entry `*` of a map with the entries of its object. The map's own entries take precedence.
@@ -20,6 +21,6 @@ export async function loadNames(names: NameMap, getBucket: () => Bucket): Promis
     throw unavailable('setting-missing', message, { cause });
   });
   const stored = tryParseJson(text);
-  if (isNameMap(stored)) return { ...stored, ...ownNames };
+  if (isTextMap(stored)) return { ...stored, ...ownNames };
   throw unavailable('setting-malformed', `the object ${key} must hold a JSON object of strings`);
 }

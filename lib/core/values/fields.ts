@@ -8,3 +8,9 @@ export const toFields = (value: unknown): Fields => Object(value);
 
 /** Unlike `Number.isFinite`, this tells the compiler. */
 export const isFiniteNumber = (value: unknown): value is number => Number.isFinite(value);
+
+/** Whether it is an object whose values are all texts that aren't empty. */
+export function isTextMap(value: unknown): value is Readonly<Record<string, string>> {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+  return Object.values(value).every((text) => typeof text === 'string' && text !== '');
+}
