@@ -163,8 +163,8 @@ type IdleResult =
  *
  * With `postgres`, its client must lead to a database for tests, such as PGlite, because the relay empties its outbox.
  *
- * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice`, `schedule-invalid`,
- * `postgres-schema-missing` or `postgres-owned`, and any failure that a handler throws at start
+ * @throws Failure `setting-unknown`, `setting-invalid`, `settings-conflict`, `config-invalid`, `queue-name-twice`,
+ * `schedule-invalid`, `postgres-schema-missing` or `postgres-owned`, and any failure that a handler throws at start
  * @example
  * await using local = await startLocal({ jobs: [greet] });
  * await local.jobs.submit(greet, { key: 'a', input: { name: 'Ada' } });

@@ -51,32 +51,32 @@ describe('creating the handler of a queue', () => {
     [
       'a margin as long as the timeout',
       [{ margin: minutes(1) }],
-      /^margin \(60 s\) leaves no time to work within 60 s: shorten /,
+      /^queue "orders": margin \(60 s\) leaves no time to work within 60 s: shorten /,
     ],
     [
       'the default margin in a function with an equally short timeout',
       [{}, { timeout: seconds(2) }],
-      /^margin \(2 s\) leaves no time to work within 2 s: shorten /,
+      /^queue "orders": margin \(2 s\) leaves no time to work within 2 s: shorten /,
     ],
     [
       'a margin within middy’s early timeout',
       [{ margin: milliseconds(5) }],
-      /^margin \(5 ms\) must be longer than middy's timeoutEarlyInMillis \(5 ms\), .*: lengthen /,
+      /^queue "orders": margin \(5 ms\) must be longer than middy's timeoutEarlyInMillis \(5 ms\), .*: lengthen /,
     ],
     [
       'as many attempts as receives',
       [{ retry: { maxAttempts: 10 } }, { maxReceiveCount: 10 }],
-      /^retry.maxAttempts \(10\) must be lower than .* maxReceiveCount \(10\), .*: lower /,
+      /^queue "orders": retry.maxAttempts \(10\) must be lower than .* maxReceiveCount \(10\), .*: lower /,
     ],
     [
       'the default maxAttempts with a lower maxReceiveCount',
       [{}, { maxReceiveCount: 3 }],
-      /^retry.maxAttempts \(6\) must be lower than .* maxReceiveCount \(3\), .*: lower /,
+      /^queue "orders": retry.maxAttempts \(6\) must be lower than .* maxReceiveCount \(3\), .*: lower /,
     ],
     [
-      'a maxDelay with which messages expire before they are dead-lettered',
-      [{ retry: { maxDelay: minutes(21) } }],
-      /^1000 receives with a retry.maxDelay of 1260 s take 1260000 s, .* retention of 1209600 s, .*: shorten /,
+      'an outage that takes more receives than the queue allows',
+      [{ retry: { maxUnavailable: hours(48) } }],
+      /^queue "orders": retry.maxUnavailable .* 1248 receives, .*\(1000\): shorten it to hours\(37\), or move /,
     ],
   ])('refuses %s, with both values and the fix', (_, args, message) => {
     expect(prepareHandler(...args)).toThrow(conflictMatching(message));
@@ -88,10 +88,8 @@ describe('creating the handler of a queue', () => {
     ['a margin just longer than middy’s early timeout', [{ margin: milliseconds(6) }]],
     ['one attempt less than receives', [{ retry: { maxAttempts: 9 } }, { maxReceiveCount: 10 }]],
     ['a maxDelay longer than the visibility timeout', [{ retry: { maxDelay: minutes(20) } }]],
-    [
-      'a longer maxDelay with a lower maxReceiveCount',
-      [{ retry: { maxDelay: hours(12) } }, { maxReceiveCount: 27 }],
-    ],
+    ['the longest maxUnavailable', [{ retry: { maxUnavailable: hours(37) } }]],
+    ['the longest maxDelay', [{ retry: { maxDelay: hours(12) } }]],
     [
       'a short maxDelay, since outages have their own delay',
       [{ retry: { maxDelay: seconds(30) } }],
@@ -101,7 +99,7 @@ describe('creating the handler of a queue', () => {
   });
 
   it('checks no limits if the backend has none', () => {
-    const settings = { parse: String, handle: async () => {}, retry: { maxDelay: hours(12) } };
+    const settings = { parse: String, handle: async () => {}, retry: { maxAttempts: 5_000 } };
 
     expect(() => createQueueHandler(settings, new QueueBackend())).not.toThrow();
   });

@@ -219,24 +219,6 @@ describe('unavailable(…)', () => {
 });
 
 describe('retry.maxUnavailable', () => {
-  const limits = {
-    timeout: minutes(1),
-    visibility: minutes(6),
-    batchSize: 10,
-    maxReceiveCount: 1_000,
-    retention: days(14),
-    margin: minutes(0.1),
-  };
-
-  it("must fit into the queue's maxReceiveCount", () => {
-    expect(resolveRetryPolicy({ maxUnavailable: hours(30) }, limits).maxUnavailable).toBe(
-      hours(30),
-    );
-    expect(() => resolveRetryPolicy({ maxUnavailable: days(2) }, limits)).toThrow(
-      "the receives during retry.maxUnavailable (1248) must be lower than the queue's maxReceiveCount (1000)",
-    );
-  });
-
   it.each([-1, Number.NaN, '1h'])('must be a duration, not %s', (value) => {
     expect(() => resolveRetryPolicy({ maxUnavailable: value as never })).toThrow(
       `such as hours(24), got ${value}`,

@@ -1,5 +1,4 @@
 import { shortestDelay } from '../../batch/backoff.ts';
-import { checkMargin } from '../../batch/options.ts';
 import type { Outcome } from '../../batch/outcome.ts';
 import { requireDeadLetterTarget, sendToDeadLetterQueue } from '../../batch/retries/dead-letter.ts';
 import { deferredOutcome, handleInfrastructureError } from '../../batch/retries/delays.ts';
@@ -14,7 +13,7 @@ import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { MessageContext } from '../../core/invocation/handler-context.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
-import { assertRules, jobLimitRules } from '../../core/resources/queue-limits.ts';
+import { assertRules, jobLimitRules, marginRules } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { add, addDuration, elapsed, min, seconds } from '../../core/time.ts';
@@ -62,7 +61,6 @@ import { runJob } from './run-job.ts';
 export function createJobHandler(backend: Backend, jobs: readonly Job[]): SqsHandler {
   const policy = resolveJobHandlerPolicy(jobs, backend);
   requireDeadLetterTarget(policy.backend);
-  checkMargin(policy.backend);
   return createSqsHandler({}, policy.backend, (batch) => createCommandProcessor(policy, batch));
 }
 
@@ -294,6 +292,7 @@ function resolveJobHandlerPolicy(jobs: readonly Job[], backend: Backend): JobHan
       const subject = `job "${job.name}"`;
       assertRules(jobLimitRules(job.timeout, functionLimits), subject);
     }
+    assertRules(marginRules(functionLimits.margin, functionLimits));
   }
   return { ...policy, engine: createEngine(policy.backend, describeJobs(jobs)) };
 }
