@@ -72,8 +72,8 @@ export function shareConcurrency(functionCount: number): number {
   return Math.max(2, Math.min(50, Math.floor(900 / functionCount)));
 }
 
-/** The limits of a queue that `startWorker` reads. */
-export const containerLimits: FunctionLimits = {
-  ...buildFunctionLimits(durations.workerInvocation, { batchSize: 1 }),
-  visibility: durations.workerLease,
-};
+/** Returns the limits of a queue that `startWorker` reads. */
+export function buildContainerLimits(margin: Duration): FunctionLimits {
+  const limits = buildFunctionLimits(durations.workerInvocation, { batchSize: 1, margin });
+  return { ...limits, visibility: durations.workerLease };
+}
