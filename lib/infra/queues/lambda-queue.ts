@@ -3,8 +3,10 @@ import type { Construct } from 'constructs';
 import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { chooseBatchingWindow } from '../../plan/access/queue-access.ts';
+import { addRules } from '../checks/existing-resources.ts';
 import { NestedFunctionScope } from '../lambda/nested-stacks.ts';
 import { createFunction, type FunctionProps } from '../lambda/node-function.ts';
+import { listAddedMappingRules } from './added-mappings.ts';
 import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
 import {
   type QueueLimitSettings,
@@ -42,6 +44,7 @@ export class LambdaQueue extends HandlerQueue {
       reportBatchItemFailures: true,
       maxConcurrency: this.maxConcurrency,
     });
+    addRules(this, () => listAddedMappingRules(this.function, this));
   }
 
   override addTargets(addresses: Readonly<Record<string, string>>): void {

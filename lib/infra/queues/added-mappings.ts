@@ -1,0 +1,40 @@
+import { isDeepStrictEqual } from 'node:util';
+import { aws_lambda as lambda } from 'aws-cdk-lib';
+import type { Rule } from '../../core/resources/queue-limits.ts';
+import type { HandlerQueue } from './handler-queue.ts';
+
+/**
+ * Lists the rules for the mappings that the app has added to a function or its aliases. `addEventSource` puts those
+ * below the function's construct, while our own is beside it.
+ */
+export function listAddedMappingRules(handler: lambda.Function, owner: HandlerQueue): Rule[] {
+  return handler.node
+    .findAll()
+    .filter((construct) => construct instanceof lambda.CfnEventSourceMapping)
+    .flatMap((mapping) => [buildSourceRule(mapping, owner), buildResponseRule(mapping)]);
+}
+
+function buildSourceRule(
+  { node, stack, eventSourceArn }: lambda.CfnEventSourceMapping,
+  { kind, queue }: HandlerQueue,
+): Rule {
+  const isOwnQueue = isDeepStrictEqual(
+    stack.resolve(eventSourceArn),
+    stack.resolve(queue.queueArn),
+  );
+  return {
+    holds: kind === 'fifo-handler' || isOwnQueue,
+    message: `${node.path} is a second source, but a definition has the permissions, dead letters and alarms of only its own queue. Remove it. To read another queue, add a new definition to the config, and pass that queue as functions.NEW_NAME.queue. Don't pass it to a definition that is deployed, because that deletes its present queue`,
+  };
+}
+
+function buildResponseRule({
+  node,
+  stack,
+  functionResponseTypes,
+}: lambda.CfnEventSourceMapping): Rule {
+  return {
+    holds: isDeepStrictEqual(stack.resolve(functionResponseTypes), ['ReportBatchItemFailures']),
+    message: `${node.path} ignores the handler's response, so Lambda would delete the messages that fail. Give its event source reportBatchItemFailures: true`,
+  };
+}
