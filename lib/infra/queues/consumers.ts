@@ -1,5 +1,6 @@
-import { aws_kms as kms, Names, Stack, aws_sns as sns } from 'aws-cdk-lib';
+import { Annotations, aws_kms as kms, Names, Stack, aws_sns as sns } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import type { Project } from '../../plan/config/project.ts';
 import { admitService } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
 import type { HandlerQueue } from './handler-queue.ts';
@@ -47,4 +48,14 @@ export function subscribe({ queue, deadLetters }: HandlerQueue, topic: sns.ITopi
     deadLetterQueue: deadLetters,
   });
   if (policyDependable) subscription.node.addDependency(policyDependable);
+}
+
+/** For a construct that creates its own topic. This is no error, because another stack may publish to that topic. */
+export function warnOfUnknownJobs(scope: Construct, { workers, jobs }: Project): void {
+  for (const { name, awaitedJobs } of workers)
+    for (const job of awaitedJobs.filter((awaited) => !jobs.some((own) => own.name === awaited)))
+      Annotations.of(scope).addWarningV2(
+        'lanekeeper:unknownJob',
+        `consumer "${name}" waits for job "${job}", which is not in its config, so it would get none of that job's events. Add the job to the config, or pass the topic of the job's stack as the prop topic. If that stack publishes to this construct's topic, acknowledge this warning`,
+      );
 }

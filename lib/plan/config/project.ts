@@ -51,6 +51,8 @@ export interface WorkerDescription {
   readonly usedTables: Readonly<Record<string, 'read' | 'write'>>;
   readonly usedJobs: readonly string[];
   readonly usesPostgres: boolean;
+  /** The names of the jobs whose events it selects, if it is a consumer. They need not be in the config. */
+  readonly awaitedJobs: readonly string[];
   /** Whether it is a consumer that reads the rows of jobs, to fill a gap in their events. */
   readonly fillsGaps: boolean;
   /** Whether it is a queue or a consumer with `poison: 'block'`. */
