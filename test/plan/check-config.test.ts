@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import { onAws } from '../../lib/aws/index.ts';
 import {
   type Config,
   defineConsumer,
@@ -12,6 +13,7 @@ import type { Usable } from '../../lib/jobs/tables/uses.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 import { checkConfig, listDefinitions, listTables } from '../../lib/plan/config/check-config.ts';
 import { describeConfig } from '../../lib/plan/config/describe-config.ts';
+import { createPostgres } from '../../lib/postgres/index.ts';
 
 const item = z.object({ id: z.string(), other: z.string() });
 const sellers = defineTable({ name: 'sellers', item, partitionKey: 'id' });
@@ -35,6 +37,15 @@ const consumerOf = (type: string) =>
 
 it.each(['payout.cancelled', 'another-app.completed'])('a consumer may wait for %s', (type) => {
   expect(() => checkConfig({ jobs: [payout], consumers: [consumerOf(type)] })).not.toThrow();
+});
+
+it('a second postgres in uses is refused, also behind that of the config', () => {
+  const create = () =>
+    createPostgres({ connect: () => Promise.reject(new Error('unused')) }, onAws());
+  const postgres = create();
+  const queues = [queue('orders', [postgres, create()])];
+
+  expect(() => checkConfig({ postgres, queues })).toThrow('uses another postgres');
 });
 
 describe('a config is refused', () => {
