@@ -21,9 +21,14 @@ export type Bundle = (options: BuildOptions) => Metafile;
 
 /**
  * @param file - the config. Errors name it
+ * @param warn - gets each of esbuild's warnings, except those about installed packages
  * @throws Failure `package-missing` without esbuild. The result throws `config-invalid` for code that can't be bundled
  */
-export function createBundler(file: string, imports: ImportOptions): Bundle {
+export function createBundler(
+  file: string,
+  imports: ImportOptions,
+  warn?: (text: string) => void,
+): Bundle {
   const esbuild = loadEsbuild(file);
   const isSource = import.meta.url.endsWith('.ts');
   const defaults = {
@@ -41,7 +46,11 @@ export function createBundler(file: string, imports: ImportOptions): Bundle {
   } satisfies BuildOptions;
   return (options) => {
     try {
-      return esbuild.buildSync({ ...defaults, ...options, metafile: true }).metafile as Metafile;
+      const { metafile, warnings } = esbuild.buildSync({ ...defaults, ...options, metafile: true });
+      const own = warnings.filter(({ location }) => !location?.file.includes('node_modules/'));
+      for (const text of esbuild.formatMessagesSync(own, { kind: 'warning' }))
+        warn?.(text.trimEnd());
+      return metafile as Metafile;
     } catch (cause) {
       const { errors }: Partial<BuildFailure> = toFields(cause);
       if (errors === undefined) throw cause;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { createManifest } from '../../../lib/plan/manifest.ts';
 import { copySample } from '../../project/terraform/project.ts';
-import { runCli } from '../../support/cli.ts';
+import { runCli, spawnCli } from '../../support/cli.ts';
 
 /** Copies the sample. With `settings`, the config has only a queue with them. */
 function createProject(settings?: string) {
@@ -92,6 +92,35 @@ describe('lanekeeper build', () => {
     await runCli(['build'], { cwd, env: { MEMORY: '1024' } });
 
     expect(readManifest().functions['queue-orders']?.memorySize).toBe(1024);
+  });
+
+  it('leaves out the variables of .env, and prints their names', async () => {
+    const { cwd, readManifest } = createProject(
+      'memorySize: Number(process.env.MEMORY ?? 2048), timeout: lk.seconds(Number(process.env.TIMEOUT))',
+    );
+    writeFileSync(join(cwd, '.env'), 'MEMORY=128\nTIMEOUT=3\nPASSWORD=secret\n');
+
+    const { stderr } = await spawnCli(['build'], { cwd, env: { TIMEOUT: '90' } }).result;
+
+    expect(readManifest().functions['queue-orders']).toMatchObject({
+      memorySize: 2048,
+      timeoutSeconds: 90,
+    });
+    expect(stderr).toBe(
+      'Left out the variables of .env: MEMORY, PASSWORD. If the config needs one, set it in your shell\n',
+    );
+  });
+
+  it("prints each of esbuild's warnings once, such as that of a dropped import", async () => {
+    const { cwd } = createProject();
+    writeFileSync(join(cwd, 'package.json'), '{ "sideEffects": false }');
+    writeFileSync(join(cwd, 'functions/setup.ts'), 'globalThis.isSetUp = true;');
+    writeFileSync(join(cwd, 'functions/middleware.ts'), "import './setup.ts';", { flag: 'a' });
+
+    const { code, stderr } = await runCli(['build'], { cwd });
+
+    expect(code).toBe(0);
+    expect(stderr.match(/WARNING.*/g)).toEqual([expect.stringContaining('functions/setup.ts')]);
   });
 
   it.each([

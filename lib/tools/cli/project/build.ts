@@ -5,14 +5,14 @@ import { readProject } from '../../../plan/config/read-project.ts';
 import { createManifest } from '../../../plan/manifest.ts';
 import { createPlan, type PlannedFunction } from '../../../plan/plan.ts';
 import { findConfigFile } from '../../dev/load-config.ts';
-import { defineCommand } from '../command.ts';
+import { defineCommand, type Shell } from '../command.ts';
 
 export const build = defineCommand({
   options: {},
   notes:
-    "It replaces the folder .lanekeeper/build beside the config, and needs no AWS credentials.\nThe config's code runs with the variables of your shell.",
+    "It replaces the folder .lanekeeper/build beside the config, and needs no AWS credentials.\nThe config's code runs with the variables of your shell, and without those of .env.",
   async run(shell) {
-    const environment = shell.env as Record<string, string>;
+    const environment = leaveOutDotEnv(shell);
     const project = readProject(findConfigFile(shell.configPath, shell.cwd), { environment });
     const plan = createPlan(project);
     const manifest = createManifest(plan);
@@ -21,7 +21,7 @@ export const build = defineCommand({
     const folder = join(dirname(project.file), '.lanekeeper', 'build');
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(folder);
-    bundleFunctions(project.file, functions, folder);
+    bundleFunctions(project.file, functions, folder, shell);
     // The manifest comes last, so that a build that failed can't be deployed.
     const path = join(folder, 'manifest.json');
     writeFileSync(path, `${JSON.stringify(manifest, undefined, 2)}\n`);
@@ -32,9 +32,24 @@ export const build = defineCommand({
   },
 });
 
+/** The file has the values of a developer's machine, such as a short retention, which must not be deployed. */
+function leaveOutDotEnv({ env, namesFromDotEnv = [], log }: Shell): Record<string, string> {
+  if (namesFromDotEnv.length > 0)
+    log(
+      `Left out the variables of .env: ${namesFromDotEnv.join(', ')}. If the config needs one, set it in your shell`,
+    );
+  const variables = Object.entries(env).filter(([name]) => !namesFromDotEnv.includes(name));
+  return Object.fromEntries(variables) as Record<string, string>;
+}
+
 /** Writes `<id>/index.mjs` and its source map for each function, with the defaults of the construct. */
-function bundleFunctions(config: string, functions: readonly PlannedFunction[], outdir: string) {
-  const bundle = createBundler(config, {});
+function bundleFunctions(
+  config: string,
+  functions: readonly PlannedFunction[],
+  outdir: string,
+  shell: Shell,
+) {
+  const bundle = createBundler(config, {}, shell.log);
   bundle({
     absWorkingDir: dirname(config),
     entryPoints: functions.map(({ id, entry }) => ({ in: entry, out: `${id}/index` })),
