@@ -1,6 +1,7 @@
 import type { SQSEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
 import { type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
+import { fatal } from '../../lib/core/failures/failure.ts';
 import {
   days,
   hours,
@@ -119,6 +120,20 @@ describe('a failed message', () => {
 
     expect(backend.visibility.timeouts).toEqual({ A1: delay });
     expect(backend.telemetry).toMatchObject([{ failure: error }]);
+  });
+
+  it('waits 15 minutes after a permanent failure of lanekeeper, even with a maxDelay of hours', async () => {
+    const backend = new QueueBackend(createTestClock());
+    backend.store.read = () => Promise.reject(fatal('table-unknown', 'no such table'));
+    const retry = { maxDelay: hours(12) };
+    const handler = createQueueHandler(
+      { parse: String, inbox: true, retry, async handle() {} },
+      backend,
+    );
+
+    await handler(redelivery(2), contextWithoutDeadline);
+
+    expect(backend.visibility.timeouts).toEqual({ A1: minutes(15) });
   });
 
   it.each([

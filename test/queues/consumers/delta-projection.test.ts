@@ -6,6 +6,8 @@ import type { Gap } from '../../../lib/core/telemetry/telemetry-event.ts';
 import {
   defineConsumer,
   deltaProjection,
+  hours,
+  minutes,
   permanent,
   snapshotProjection,
 } from '../../../lib/index.ts';
@@ -316,6 +318,16 @@ describe('a gap', () => {
     await storeJobs(backend, job);
     expect(await deliverEvents(backend, handler, [second])).toEqual([true]);
     expect(readSum(backend)).toBe(3);
+  });
+
+  it('is looked at again after 15 minutes, even with a maxDelay of hours', async () => {
+    const backend = createTestBackend();
+    const settings = { projections: [sumsProjection('block')], retry: { maxDelay: hours(12) } };
+    const consumer = defineConsumer({ name: 'c', events: copyJob, ...settings });
+
+    await deliverEvents(backend, createHandlerOn(consumer, backend), [second]);
+
+    expect(backend.hidden).toMatchObject([{ timeout: minutes(15) }]);
   });
 
   it('blocks the group with onGap: "block" until the missing events are applied', async () => {
