@@ -8,6 +8,8 @@ import type { PlannedQueue, Topology } from './topology.ts';
 export interface Catalog {
   readonly jobs: readonly CatalogJob[];
   readonly queues: readonly CatalogQueue[];
+  /** Set if a deployment lacks `LANEKEEPER_CATALOG`, so that the groups of its jobs are unknown. */
+  readonly isInferred?: true;
 }
 
 export interface CatalogQueue extends Pick<PlannedQueue, 'name' | 'jobs'> {

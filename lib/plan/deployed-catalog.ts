@@ -27,7 +27,8 @@ export async function readDeployedCatalog(
   const published = env[environmentVariables.catalog];
   const jobs = published ? parseCatalogJobs(published) : await inferJobs(backend, env, addresses);
   const logGroups = readOptionalNameMap(environmentVariables.logGroups, env);
-  return { jobs, queues: listQueues(addresses, jobs, logGroups) };
+  const queues = listQueues(addresses, jobs, logGroups);
+  return published ? { jobs, queues } : { jobs, queues, isInferred: true };
 }
 
 /**

@@ -76,6 +76,17 @@ describe('lanekeeper console for a deployment', () => {
     expect(await writable.act(submit)).toMatchObject({ kind: 'done' });
   });
 
+  it('refuses to submit a job that has another group in --config', async () => {
+    const { settings } = await createCliDeployment();
+    const catalog = [{ name: 'count', group: 'count', notifications: [] }];
+    const env = { ...deploymentEnv(settings), LANEKEEPER_CATALOG: JSON.stringify(catalog) };
+    await using page = await openConsole(['--write', '--config', config], env);
+
+    const answer = await page.act({ kind: 'submit', name: 'count', key: 'a', input: { n: 1 } });
+
+    expect(answer).toMatchObject({ error: { code: 'config-differs' } });
+  });
+
   it.each([
     ['the endpoint is unreachable', 'job-count', /Could not read.*ECONNREFUSED/],
     ['the variables name no job and no queue', 'events', /Could not read any job or queue/],
