@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { environmentVariables } from '../../core/resources/resources.ts';
 import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 import { completeCommands } from '../operations/action.ts';
 import type { Command, Option, Shell } from './command.ts';
@@ -144,8 +145,15 @@ function escapeOutput(shell: Host): Host {
 }
 
 function listDeploymentFlags({ env }: Host, { stack, region, endpoint }: Record<string, unknown>) {
-  // The variable may be set for this command alone. Without it, a printed command would look for the stack on AWS.
-  const flags = { stack, region, endpoint: endpoint ?? (stack && env['AWS_ENDPOINT_URL']) };
+  // A variable may be set for this command alone. Without it, a printed command would look in another region, or on
+  // AWS instead of an emulator. But with either flag, it would no longer find `dev`.
+  const isDeployed = stack || (env[environmentVariables.targets] && !env[environmentVariables.dev]);
+  const emulatorRegion = (endpoint ?? env['AWS_ENDPOINT_URL']) && env['AWS_DEFAULT_REGION'];
+  const flags = {
+    stack,
+    region: region ?? (isDeployed && (env['AWS_REGION'] ?? emulatorRegion)),
+    endpoint: endpoint ?? (stack && env['AWS_ENDPOINT_URL']),
+  };
   return Object.entries(flags).flatMap(([flag, value]) => (value ? [`--${flag}`, `${value}`] : []));
 }
 

@@ -74,8 +74,9 @@ function reportAlarm(
   subject: string,
 ): Alert {
   const title = say`The alarm ${name} is firing`;
-  // The description sends the reader to `status`, which is where they are.
-  const meaning = description.replace(/ "lanekeeper status[^"]*" says more\./, '');
+  // The description sends the reader to `status`, which is where they are. Any other command gets the reader's
+  // own options, because the description lacks the region.
+  const meaning = description.replace(/ "lanekeeper status[^"]*" says more\.| --stack [^"]+/, '');
   const advice = {
     Failing: explainFailing(source, subject),
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,

@@ -11,6 +11,7 @@ import { runCli } from '../../support/cli.ts';
 import { startProject } from '../operations/project.ts';
 
 const program = 'npx --no-install lanekeeper';
+const noRegion = { AWS_REGION: undefined, AWS_DEFAULT_REGION: undefined };
 
 describe('a printed command', () => {
   const underNpm = (script: string) => ({
@@ -53,13 +54,51 @@ describe('a printed command', () => {
   ])(
     'of an error reaches the same deployment as %s with the endpoint %s',
     async (flags, url, end) => {
-      const settings = { program, source: startProject().source, env: { AWS_ENDPOINT_URL: url } };
+      const env = { ...noRegion, AWS_ENDPOINT_URL: url };
+      const settings = { program, source: startProject().source, env };
 
       const { stderr } = await runCli(`jobs show payout gone ${flags}`.split(' '), settings);
 
       expect(stderr).toContain(`"${program} jobs list payout${end}"`);
     },
   );
+
+  const AWS_REGION = 'eu-west-1';
+
+  it.each([
+    ['--stack shop', { AWS_REGION }, 'eu-west-1'],
+    ['--stack shop --region us-east-2', { AWS_REGION }, 'us-east-2'],
+    ['--data', { AWS_REGION, LANEKEEPER_TARGETS: '{}' }, 'eu-west-1'],
+    // The SDK ignores this variable, so it counts only for an emulator.
+    ['--stack shop --endpoint http://127.0.0.1:1', { AWS_DEFAULT_REGION: AWS_REGION }, 'eu-west-1'],
+    ['--stack shop', { AWS_DEFAULT_REGION: AWS_REGION }, undefined],
+    // With `--region`, the command would no longer find `dev`.
+    ['--data', { AWS_REGION }, undefined],
+    ['--data', { AWS_REGION, LANEKEEPER_TARGETS: '{}', LANEKEEPER_DEV: 'a' }, undefined],
+  ])('stays in the region of %s with the variables %j', async (flags, env, region) => {
+    const settings = { source: startProject().source, env: { ...noRegion, ...env } };
+
+    const { stderr } = await runCli(`jobs show payout gone ${flags}`.split(' '), settings);
+
+    expect(stderr).toContain('"lanekeeper jobs list payout');
+    expect(/--region ([\w-]+)/.exec(stderr)?.[1]).toBe(region);
+  });
+
+  it('stays in its region if it comes from the description of an alarm', async () => {
+    const { local, source } = startProject();
+    const alarm = {
+      name: 'shop/Lanekeeper/cleanup/Stopped',
+      description: 'It has stopped. "lanekeeper doctor --stack shop/Lanekeeper" says more.',
+      since: local.clock.now(),
+    };
+    const commandOptions = ['--stack', 'shop', '--region', 'eu-west-1'];
+
+    const { stdout } = await runCli(['status'], {
+      source: { ...source, commandOptions, readAlarms: async () => [alarm] },
+    });
+
+    expect(stdout).toContain('"lanekeeper doctor --stack shop --region eu-west-1"');
+  });
 
   it('of an error in the console reaches its deployment', async () => {
     const source = { ...startProject().source, program };
