@@ -46,6 +46,9 @@ export interface MetricDimensions {
   readonly name: string;
 }
 
+/** A dimension must be ASCII (API reference of CloudWatch, "Dimension"), and a quote would end a dashboard's search. */
+export const sanitizeConstructPath = (path: string): string => path.replace(/[^\w./-]/g, '-');
+
 /** From these times on, something needs attention. */
 export const thresholds = {
   /** Since the first of the failed attempts of a job or a message. */

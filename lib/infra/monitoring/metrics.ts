@@ -6,18 +6,15 @@ import {
   type MetricName,
   metricsByName,
   metricsOfDeployment,
+  sanitizeConstructPath,
 } from '../../core/telemetry/metric-names.ts';
 import { type WatchedMetric, watchOwn } from '../../plan/alarms.ts';
 import type { Plan } from '../../plan/plan.ts';
 
-/**
- * Names a `Lanekeeper` or a `QueueFunction` in metrics and alarms, in the form that `--stack` accepts.
- *
- * A dimension must be ASCII (API reference of CloudWatch, "Dimension"), and a quote would end a dashboard's search.
- */
+/** Names a `Lanekeeper` or a `QueueFunction` in metrics and alarms, in the form that `--stack` accepts. */
 export function getConstructName(scope: Construct): string {
   const { stackName, node } = Stack.of(scope);
-  return `${stackName}${scope.node.path.slice(node.path.length).replace(/[^\w./-]/g, '-')}`;
+  return `${stackName}${sanitizeConstructPath(scope.node.path.slice(node.path.length))}`;
 }
 
 /** Returns the value of `LANEKEEPER_METRICS`, which makes a handler write metrics. */

@@ -62,6 +62,25 @@ describe('the resources of a stack', () => {
     expect(parseStackOutputs('prod', outputs)).toEqual({ resources, alternatives: [] });
   });
 
+  describe('whose constructs have ids that no alarm can repeat', () => {
+    const outputs = ['Order Work', 'Süd/A&B', 'A B', 'A-B', '注文', '返金'].map((construct) =>
+      output('Resources', { ...resources, construct }),
+    );
+
+    it.each([
+      ['shop/Order-Work', 'Order Work'],
+      ['shop/Order Work', 'Order Work'],
+      ['shop/S-d/A-B', 'Süd/A&B'],
+      ['shop/A-B', 'A-B'],
+    ])('are found as %s', (address, construct) => {
+      expect(parseStackOutputs(address, outputs).resources).toMatchObject({ construct });
+    });
+
+    it('are listed ready to paste, if a name fits several', () => {
+      expect(() => parseStackOutputs('shop/--', outputs)).toThrow("--stack: 'shop/Order Work', ");
+    });
+  });
+
   it.each([
     [
       'no such output',

@@ -8,9 +8,11 @@ import {
 import { type Connection, createClientConfig } from '../../../aws/clients.ts';
 import { type ConstructResources, hasJobs } from '../../../aws/settings.ts';
 import { fatal, isFailure } from '../../../core/failures/failure.ts';
+import { sanitizeConstructPath } from '../../../core/telemetry/metric-names.ts';
 import { toFields } from '../../../core/values/fields.ts';
 import { tryParseJson } from '../../../core/values/json.ts';
 import { DiagnosticHttpHandler, explainAccessError } from '../../doctor/access-errors.ts';
+import { quoteForShell } from '../format.ts';
 
 interface StackResources {
   readonly resources: ConstructResources;
@@ -73,9 +75,9 @@ export function parseStackOutputs(address: string, outputs: readonly Output[]): 
     throw fatal('stack-output-missing', message);
   }
 
-  const toAddress = (output: ConstructResources) => `${stack}/${output.construct}`;
+  const toAddress = (output: ConstructResources) => quoteForShell(`${stack}/${output.construct}`);
   const defaults = all.length === 1 ? all : all.filter(hasJobs);
-  const matches = construct ? all.filter((output) => output.construct === construct) : defaults;
+  const matches = construct ? findConstructs(all, construct) : defaults;
   const [resources] = matches;
   if (resources === undefined || matches.length > 1) {
     const problem = construct ? `no construct "${construct}"` : `${all.length} constructs`;
@@ -84,6 +86,12 @@ export function parseStackOutputs(address: string, outputs: readonly Output[]): 
   }
   const others = construct ? [] : all.filter((output) => output !== resources);
   return { resources, alternatives: others.map(toAddress) };
+}
+
+/** The alarms of the construct `Order Work` name it `Order-Work`. */
+function findConstructs(all: readonly ConstructResources[], path: string) {
+  const exact = all.find(({ construct }) => construct === path);
+  return exact ? [exact] : all.filter(({ construct }) => sanitizeConstructPath(construct) === path);
 }
 
 function isConstructResources(value: unknown): value is ConstructResources {
