@@ -134,7 +134,7 @@ export const environmentVariables = {
   queue: 'LANEKEEPER_QUEUE',
   /** The URL of a running `lanekeeper dev`, with its token. Only `dev` sets it, and `onAws` then never uses AWS. */
   dev: 'LANEKEEPER_DEV',
-  /** The name of the definition, or the `sharedQueue`, that a hand-written entry must run. */
+  /** The name of the definition, or the `sharedQueue`, that a container or a hand-written entry must run. */
   worker: 'LANEKEEPER_WORKER',
 } as const;
 

@@ -2,7 +2,7 @@ import { Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
 import type { QueueReader } from '../../core/resources/queue-rules.ts';
-import { targets } from '../../core/resources/resources.ts';
+import { storedNames, targets } from '../../core/resources/resources.ts';
 import { formatEnvironment } from '../../plan/environment.ts';
 import { checkExistingQueues, useExistingQueue } from './existing-queue.ts';
 import { QueuePair, type QueuePairProps } from './queue-pair.ts';
@@ -55,6 +55,11 @@ export class HandlerQueue extends Construct {
       function: this.kind === 'fifo-handler' ? undefined : this.limits,
       worker: this.#props.worker,
     });
+  }
+
+  /** Whether those variables name the list of queues in the bucket. */
+  get hasStoredTargets(): boolean {
+    return storedNames.entry in this.#targets;
   }
 
   /** Adds addresses that the handler sends to. The caller grants the permissions. */
