@@ -1,6 +1,6 @@
-import type { SQSEvent } from 'aws-lambda';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { type Failure, fatal } from '../core/failures/failure.ts';
+import { findWorkerLink } from '../core/invocation/worker-link.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { environmentVariables } from '../core/resources/resources.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
@@ -14,7 +14,7 @@ import { onAws } from './on-aws.ts';
  * Creates the Lambda handler of a job, a queue or a consumer. Pass a list for jobs with the same `sharedQueue`.
  *
  * `Lanekeeper` and `lanekeeper build` generate an entry file that calls it. Call it yourself in a file of your own, for
- * example to add middy.
+ * example to add middy. For `startWorker`, call it only inside the setting `wrap`.
  *
  * @param backend - by default `onAws()`. If `startLocal` or `dev` runs your `wrap`, only its observer is used
  * @throws Failure `definition-invalid` for anything but a definition, `setting-missing` or `table-unknown` if a
@@ -39,28 +39,45 @@ export function createHandler(
     );
 
   const handler = createHandlerOn(definition, backend);
-  const mistake = findWrongEntry(definition);
-  if (mistake === undefined) return handler;
-  // The invocation fails, and not this call, because the file of a used job may export a handler for its own function.
-  return (event, context) =>
-    isFromOtherQueue(event) ? handler(event, context) : Promise.reject(mistake);
+  const mismatch = findWorkerMismatch(definition);
+  return async (event, context) => {
+    findWorkerLink(context)?.requireDefinition();
+    // The invocation fails, and not the creation, because the file of a used job may export a handler of its own.
+    if (mismatch) throw wrongEntryFailure(mismatch.deployed, mismatch.given);
+    return handler(event, context);
+  };
 }
 
-/** A container may read further queues beside the one that it was deployed for. */
-function isFromOtherQueue({ Records }: SQSEvent): boolean {
-  const ownQueue = process.env[environmentVariables.queue]?.split('/').at(-1);
-  return (
-    !!ownQueue && !Records.some(({ eventSourceARN }) => eventSourceARN.endsWith(`:${ownQueue}`))
-  );
+/**
+ * For `startWorker`. The variables of a process name the tables, the dead-letter queue and the metrics of one queue.
+ * @throws Failure `entry-wrong`
+ */
+export function checkDeployedFor(url: string, definition: Definition): void {
+  const mismatch = findWorkerMismatch(definition);
+  if (mismatch)
+    throw fatal(
+      'entry-wrong',
+      `${environmentVariables.worker} is "${mismatch.deployed}", but startWorker got "${mismatch.given}". Check the container's command, and run each definition in its own process, with its own variables. Only the jobs of one sharedQueue can share a process`,
+    );
+  const ownUrl = process.env[environmentVariables.queue];
+  if (ownUrl && ownUrl !== url)
+    throw fatal(
+      'entry-wrong',
+      `${environmentVariables.queue} is ${ownUrl}, but startWorker got a definition for ${url}. Use the variable as its key in queues, and give each further queue its own definition and process`,
+    );
 }
 
-function findWrongEntry(definition: Definition): Failure | undefined {
+/** Returns both names if `LANEKEEPER_WORKER` says that this process was deployed for another definition. */
+function findWorkerMismatch(definition: Definition) {
   const deployed = process.env[environmentVariables.worker];
   const definitions: readonly { name: string; sharedQueue?: string }[] = [definition].flat();
   const wrong = definitions.find(({ name, sharedQueue = name }) => sharedQueue !== deployed);
-  if (!deployed || wrong === undefined) return undefined;
+  return deployed && wrong ? { deployed, given: wrong.name } : undefined;
+}
+
+function wrongEntryFailure(deployed: string, given: string): Failure {
   return fatal(
     'entry-wrong',
-    `this function was deployed for "${deployed}", but its entry file passes "${wrong.name}" to createHandler. Correct the file that the config names in entries.${deployed}`,
+    `this function was deployed for "${deployed}", but its entry file passes "${given}" to createHandler. Correct the file that the config names in entries.${deployed}`,
   );
 }

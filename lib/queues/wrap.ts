@@ -1,4 +1,4 @@
-// Runs the config's `wrap` in `startLocal` and in `dev`, and checks its responses there and in generated entries.
+// Runs the config's `wrap` in `startLocal` and in `dev`, and checks its responses wherever it runs.
 //
 // That function is written for AWS, as in `middy(createHandler(definition, onAws({ observe })))`. But each local worker
 // has a backend of its own. So while `wrap` runs, `createHandler` passes its call on to that worker.

@@ -11,15 +11,16 @@ import { addDuration, type Duration, type Instant, min, multiply, seconds } from
 import type { HeldMessage } from './held-message.ts';
 import { pollQueue } from './poll-queue.ts';
 import { Slots } from './slots.ts';
+import type { WorkerLimits } from './worker-limits.ts';
 
 /** Any async Lambda function for SQS. Its message is deleted unless it throws or names it in `batchItemFailures`. */
 export type QueueHandler = (event: SQSEvent, context: Context, ...noCallback: never[]) => unknown;
 
-export interface WorkerQueue {
+export interface WorkerQueue extends WorkerLimits {
   readonly receiver: Receiver;
   readonly handler: QueueHandler;
-  /** How long an invocation may take. By default, the longest attempt of a job fits into it. */
-  readonly timeout?: Duration | undefined;
+  /** Whether `startWorker` got a function, and so knows the limits of no definition. */
+  readonly isPlainHandler?: boolean;
 }
 
 type WorkerPorts = Pick<Backend, 'clock' | 'random' | 'observe'>;
@@ -125,10 +126,12 @@ export class Worker {
   }
 
   async #runQueue(queue: WorkerQueue): Promise<void> {
-    const slots = new Slots(this.#state, queueNameFromArn(queue.receiver.arn));
+    const concurrency = Math.min(this.#state.concurrency, queue.maxGroups ?? Infinity);
+    const state = { ...this.#state, concurrency };
+    const slots = new Slots(state, queueNameFromArn(queue.receiver.arn));
     this.#slots.push(slots);
     try {
-      await pollQueue(this.#state, queue, slots);
+      await pollQueue(state, queue, slots);
     } finally {
       this.#draining.abort();
       await slots.waitUntilNoneRuns();

@@ -24,12 +24,13 @@ describe('the sample in a worker', () => {
     const QueueUrl = await createFifoQueue();
     const ids = { MessageGroupId: 'a', MessageDeduplicationId: 'a' };
     await new SQSClient({}).send(new SendMessageCommand({ QueueUrl, MessageBody: body, ...ids }));
-    const handler = addMiddleware(createHandler(exportJob));
     const stop = new AbortController();
 
     await startWorker({
-      queues: {
-        [QueueUrl]: (event, context) => handler(event, context).finally(() => stop.abort()),
+      queues: { [QueueUrl]: exportJob },
+      wrap(definition) {
+        const handler = addMiddleware(createHandler(definition));
+        return (event, context) => handler(event, context).finally(() => stop.abort());
       },
       concurrency: 1,
       signal: stop.signal,

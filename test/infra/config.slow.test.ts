@@ -53,7 +53,7 @@ describe('a generated entry', () => {
 
     expect(readEntry(entries['mail'])).toContain('import wrap from "../wrap.ts";');
     expect(readEntry(entries['mail'])).toContain('wrap([definition1, definition2])');
-    expect(readEntry(entries['c'])).toMatch(/await startWorker\(.*requireBatchResponse\(wrap\(/);
+    expect(readEntry(entries['c'])).toMatch(/await startWorker\(.*: definition }, wrap }/);
     expect(readEntry(schedulesEntry).match(/\w+\.ts(?=")/g)).toEqual(['schedules.ts', 'b.ts']);
   });
 

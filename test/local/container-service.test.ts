@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import {
   type Backend,
   defineJob,
+  defineQueue,
   defineTable,
   hours,
   minutes,
@@ -34,6 +35,26 @@ async function startOrders(factory: HandlerFactory, ...names: readonly string[])
 }
 
 describe('a queue handler in a container', () => {
+  it.each([
+    [1, { concurrency: 1 }],
+    [10, { concurrency: 12 }],
+    [10, {}],
+  ])('runs %i groups at once with %o', async (expected, settings) => {
+    let started = 0;
+    const handle = async (): Promise<void> => {
+      started += 1;
+      await local.clock.sleep(seconds(10));
+    };
+    const orders = defineQueue({ name: 'orders', runOn: 'container', schema, handle, ...settings });
+    await using local = await startLocal({ queues: [orders], workers: 1 });
+    for (const name of 'ABCDEFGHIJKL') await local.queue(orders).send({ name }, { group: name });
+
+    await local.clock.advance(seconds(5));
+    expect(started).toBe(expected);
+    await local.runUntilIdle();
+    expect(started).toBe(12);
+  });
+
   it('sets its retry delay from inside middy', async () => {
     const starts: string[] = [];
     const factory = (backend: Backend) => {

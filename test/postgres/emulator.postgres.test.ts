@@ -1,7 +1,6 @@
 // The shop on real PostgreSQL, with its queues in `lanekeeper dev` or in MiniStack.
 
 import { randomUUID } from 'node:crypto';
-import type { SQSEvent } from 'aws-lambda';
 import type { Pool } from 'pg';
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -75,22 +74,22 @@ it('takes effect once for each Prisma transaction, although the FIFO queue deliv
       await tx.booking.create({ data: body });
     },
   );
-  const consume = createHandler(
-    defineQueue({ name: 'orders', schema, uses: [postgres], handle }),
-    backend,
-  );
   const acknowledged: string[] = [];
   const shutdown = new AbortController();
   const working = startWorker({
     signal: shutdown.signal,
     queues: {
       [wakeUps?.url ?? '']: postgresRelayHandler(postgres, sendTwice(backend)),
-      [ordersQueue?.url ?? '']: async (event: SQSEvent, context) => {
+      [ordersQueue?.url ?? '']: defineQueue({ name: 'orders', schema, uses: [postgres], handle }),
+    },
+    wrap(definition) {
+      const consume = createHandler(definition, backend);
+      return async (event, context) => {
         const response = await consume(event, context);
         if (response.batchItemFailures.length === 0)
           acknowledged.push(...event.Records.map(({ body }) => JSON.parse(body).orderId));
         return response;
-      },
+      };
     },
   });
   onTestFinished(() => {

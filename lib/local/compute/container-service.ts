@@ -1,7 +1,8 @@
 import type { SQSEvent } from 'aws-lambda';
 import type { Receiver } from '../../core/ports/receiver.ts';
-import { addDuration, type Duration, seconds } from '../../core/time.ts';
+import { addDuration, seconds } from '../../core/time.ts';
 import { type QueueHandler, Worker } from '../../worker/worker.ts';
+import type { WorkerLimits } from '../../worker/worker-limits.ts';
 import type { FaultGate } from '../faults/fault-gate.ts';
 import type { MemoryQueue } from '../sqs/fifo-queue.ts';
 import { createMemoryReceiver } from '../sqs/memory-receiver.ts';
@@ -13,8 +14,7 @@ import { wrapReceiver } from './sandbox.ts';
 interface ServiceSettings extends Omit<LambdaFunctionSettings<SQSEvent, unknown>, 'timeout'> {
   readonly queue: MemoryQueue;
   readonly concurrency: number | undefined;
-  /** As under `startWorker`, only the definition of a queue or a consumer has one. */
-  readonly invocationTimeout?: Duration | undefined;
+  readonly limits: WorkerLimits;
 }
 
 interface Container {
@@ -68,7 +68,7 @@ export class ContainerService {
   }
 
   #start(number: number, starts: number): void {
-    const { queue, concurrency, createHandler } = this.#settings;
+    const { queue, concurrency, limits, createHandler } = this.#settings;
     const { name, gate, backend, context } = createSandbox(this.#settings, number, starts);
     const worker = new Worker(backend, { concurrency });
     const container: Container = { name, gate, worker, runningCalls: 0 };
@@ -81,7 +81,7 @@ export class ContainerService {
       this.#endWaitingReceives();
     };
     const exit = (): void => gate.kill();
-    worker.run([{ receiver, handler, timeout: this.#settings.invocationTimeout }]).then(exit, exit);
+    worker.run([{ receiver, handler, ...limits }]).then(exit, exit);
   }
 
   #replace(container: Container, starts: number): void {

@@ -24,6 +24,7 @@ export interface Config {
   /**
    * Your own entry files, by the name of their job, queue or consumer. Each exports a `handler`, and replaces the
    * generated file. The paths are relative to the config. Only deployed functions load these files.
+   * The file of a container calls `startWorker` instead, and `lanekeeper build` bundles it.
    *
    * @default none
    */

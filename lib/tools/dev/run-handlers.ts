@@ -20,6 +20,7 @@ import { Waker } from '../../postgres/waker.ts';
 import { createHandlerOn } from '../../queues/create-handler.ts';
 import { type Wrap, wrapLocally } from '../../queues/wrap.ts';
 import { Worker, type WorkerQueue } from '../../worker/worker.ts';
+import { deriveWorkerLimits } from '../../worker/worker-limits.ts';
 import { runSchedule, runSchedules } from './built-in-functions.ts';
 import { formatThrown } from './error-text.ts';
 import type { DevEvent } from './events.ts';
@@ -104,7 +105,8 @@ function prepareHandler(
       : create(backend);
   return {
     handler: reporter.wrap(handler, queue.kind),
-    timeout: queue.kind === 'job' ? add(queue.timeout, seconds(5)) : queue.timeout,
+    ...deriveWorkerLimits(definition),
+    ...(queue.kind === 'job' && { timeout: add(queue.timeout, seconds(5)) }),
   };
 }
 

@@ -116,7 +116,7 @@ it('middy wraps a plain handler, a hand-written entry, or all functions', () => 
   middy(createHandler(payout));
   const wrap = (definition: Definition) =>
     middy(createHandler(definition, onAws({ observe() {} })));
-  void startWorker({ queues: { a: webhooks, b: [payout, statement], c: wrap(audit) } });
+  void startWorker({ queues: { a: webhooks, b: [payout, statement], c: audit }, wrap });
   defineConfig({ jobs: [payout, statement], consumers: [audit], wrap: 'src/wrap.ts' });
 });
 

@@ -3,12 +3,8 @@ import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createHandler } from '../../../lib/aws/create-handler.ts';
 import { type Definition, defineJob, defineQueue } from '../../../lib/index.ts';
-import {
-  createContext,
-  createRecord,
-  createSqsEvent,
-  createTestBackend,
-} from '../../support/backend.ts';
+import { startWorker } from '../../../lib/worker/index.ts';
+import { createTestBackend } from '../../support/backend.ts';
 
 const settings = { input: v.null(), async run() {} };
 const pay = defineJob({ ...settings, name: 'pay' });
@@ -42,22 +38,37 @@ describe('a function with a hand-written entry', () => {
   });
 });
 
-describe('a container with a hand-written entry', () => {
-  /** Lets `orders` handle a message of this queue, in the container for `pay`. */
-  function receiveFrom(queue: string) {
-    vi.stubEnv('LANEKEEPER_WORKER', 'pay');
-    vi.stubEnv('LANEKEEPER_QUEUE', 'https://sqs.example/1/pay.fifo');
-    onTestFinished(() => void vi.unstubAllEnvs());
-    const backend = createTestBackend();
-    const record = { ...createRecord('A1'), eventSourceARN: `arn:aws:sqs:eu-west-1:1:${queue}` };
-    return createHandler(orders, backend)(createSqsEvent(record), createContext(backend));
-  }
+describe('a container', () => {
+  const own = 'http://127.0.0.1:1/1/pay.fifo';
+  const other = 'http://127.0.0.1:1/2/pay.fifo';
 
-  it('refuses to run another definition on its own queue', async () => {
-    await expect(receiveFrom('pay.fifo')).rejects.toMatchObject({ code: 'entry-wrong' });
+  it.each([
+    [
+      'another definition on its queue',
+      { [own]: orders },
+      'is "pay", but startWorker got "orders"',
+    ],
+    ['a second definition', { [own]: pay, [other]: bill }, 'is "pay", but startWorker got "bill"'],
+    ['a job that does not share its queue', { [own]: [refund, bill] }, 'got "bill"'],
+    [
+      'its job on another queue',
+      { [other]: pay },
+      `${own}, but startWorker got a definition for ${other}`,
+    ],
+  ])('refuses to start with %s', async (_, queues, message) => {
+    vi.stubEnv('LANEKEEPER_WORKER', 'pay');
+    vi.stubEnv('LANEKEEPER_QUEUE', own);
+    onTestFinished(() => void vi.unstubAllEnvs());
+
+    await expect(startWorker({ queues })).rejects.toMatchObject({
+      code: 'entry-wrong',
+      message: expect.stringContaining(message),
+    });
   });
 
-  it('may read a further queue', async () => {
-    expect(await receiveFrom('orders.fifo')).toEqual({ batchItemFailures: [] });
+  it('refuses the path of a wrap file', async () => {
+    await expect(startWorker({ queues: { [own]: pay }, wrap: 'wrap.ts' as never })).rejects.toThrow(
+      'wrap must be a function, got "wrap.ts"',
+    );
   });
 });

@@ -86,6 +86,30 @@ describe('lanekeeper build', () => {
     expect(read('queue-orders/index.mjs')).toContain('process.env.LANEKEEPER_QUEUE');
   });
 
+  it.each([
+    ['refuses', 'only exports a handler', 'export const handler = () => {};'],
+    [
+      'accepts',
+      'also starts a worker indirectly',
+      "import './start.ts'; export const handler = () => {};",
+    ],
+    ['accepts', 'exports no handler', 'await import(process.env.MAIN);'],
+  ])("%s a container's entry file that %s", async (outcome, _, entry) => {
+    const { cwd } = createProject("runOn: 'container'");
+    const files = {
+      'entry.ts': entry,
+      'start.ts': "import { startWorker } from 'lanekeeper/worker'; await startWorker({});",
+      'lanekeeper.config.ts':
+        "import { orders } from './orders.ts'; export default { queues: [orders], entries: { orders: 'entry.ts' } };",
+    };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+
+    const { code, stderr } = await runCli(['build'], { cwd });
+
+    expect(code === 0).toBe(outcome === 'accepts');
+    expect(stderr.includes('Call startWorker')).toBe(outcome === 'refuses');
+  });
+
   it('loads the config with the variables of the shell', async () => {
     const { cwd, readManifest } = createProject('memorySize: Number(process.env.MEMORY)');
 

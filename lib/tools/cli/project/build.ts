@@ -2,6 +2,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { createBundler, defineCommonJsGlobals } from '../../../plan/bundler.ts';
 import { readProject } from '../../../plan/config/read-project.ts';
+import { checkContainerEntries } from '../../../plan/entries.ts';
 import { createManifest } from '../../../plan/manifest.ts';
 import { createPlan, type PlannedFunction } from '../../../plan/plan.ts';
 import { findConfigFile } from '../../dev/load-config.ts';
@@ -15,6 +16,7 @@ export const build = defineCommand({
     const environment = leaveOutDotEnv(shell);
     const project = readProject(findConfigFile(shell.configPath, shell.cwd), { environment });
     const plan = createPlan(project);
+    checkContainerEntries(project);
     const manifest = createManifest(plan);
     const functions = [...plan.workers, ...Object.values(plan.builtIns)];
 
