@@ -48,11 +48,14 @@ export function createHandler(
   };
 }
 
+/** A definition, or the relay of `postgres`. */
+type Named = Definition | { readonly name: string };
+
 /**
  * For `startWorker`. The variables of a process name the tables, the dead-letter queue and the metrics of one queue.
  * @throws Failure `entry-wrong`
  */
-export function checkDeployedFor(url: string, definition: Definition): void {
+export function checkDeployedFor(url: string, definition: Named): void {
   const mismatch = findWorkerMismatch(definition);
   if (mismatch)
     throw fatal(
@@ -68,7 +71,7 @@ export function checkDeployedFor(url: string, definition: Definition): void {
 }
 
 /** Returns both names if `LANEKEEPER_WORKER` says that this process was deployed for another definition. */
-function findWorkerMismatch(definition: Definition) {
+function findWorkerMismatch(definition: Named) {
   const deployed = process.env[environmentVariables.worker];
   const definitions: readonly { name: string; sharedQueue?: string }[] = [definition].flat();
   const wrong = definitions.find(({ name, sharedQueue = name }) => sharedQueue !== deployed);

@@ -4,7 +4,7 @@ import { classifyError } from '../core/failures/classify-error.ts';
 import { settingFailure, unavailable } from '../core/failures/failure.ts';
 import { traceInvocation } from '../core/invocation/handler.ts';
 import { getRemainingTime } from '../core/invocation/handler-context.ts';
-import { findWorkerLink } from '../core/invocation/worker-link.ts';
+import { findWorkerLink, relayMarker } from '../core/invocation/worker-link.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { InvocationScope } from '../core/ports/invocation-scope.ts';
 import { emulatorAccount, targets } from '../core/resources/resources.ts';
@@ -60,7 +60,8 @@ export function postgresRelayHandler(postgres: PostgresDefinition, backend?: Bac
     throw settingFailure(
       `postgresRelayHandler needs the result of createPostgres, got ${typeof postgres}`,
     );
-  return createOutboxRelay(database, backend ?? database.host.backend);
+  const relay = createOutboxRelay(database, backend ?? database.host.backend);
+  return Object.assign(relay, { [relayMarker]: true });
 }
 
 /** What one invocation works with. */

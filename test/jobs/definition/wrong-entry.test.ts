@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createHandler } from '../../../lib/aws/create-handler.ts';
 import { type Definition, defineJob, defineQueue } from '../../../lib/index.ts';
+import { createPostgres, postgresRelayHandler } from '../../../lib/postgres/index.ts';
 import { startWorker } from '../../../lib/worker/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
 
@@ -41,6 +42,8 @@ describe('a function with a hand-written entry', () => {
 describe('a container', () => {
   const own = 'http://127.0.0.1:1/1/pay.fifo';
   const other = 'http://127.0.0.1:1/2/pay.fifo';
+  const connect = () => Promise.reject(new Error('the relay must not run'));
+  const relay = postgresRelayHandler(createPostgres({ connect }, createTestBackend()));
 
   it.each([
     [
@@ -49,6 +52,7 @@ describe('a container', () => {
       'is "pay", but startWorker got "orders"',
     ],
     ['a second definition', { [own]: pay, [other]: bill }, 'is "pay", but startWorker got "bill"'],
+    ['the relay of postgres on its queue', { [own]: relay }, 'got "postgres"'],
     ['a job that does not share its queue', { [own]: [refund, bill] }, 'got "bill"'],
     [
       'its job on another queue',
