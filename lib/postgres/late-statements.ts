@@ -1,0 +1,91 @@
+// Refuses the statements that a transaction's code sends after it has ended. Many clients would accept this:
+// 1. One branch of a `Promise.all` fails, and the transaction rolls back.
+// 2. Another branch runs its next statement, which commits by itself, or lands in the connection's next transaction.
+// 3. The message is retried, and that statement has its effect twice.
+//
+// An ORM's builders, repositories and savepoints bypass `tx`, so we also guard its connection. That needs internal
+// fields. If a version lacks them, only `tx` is guarded, and late-branches.postgres.test.ts fails.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { fatal } from '../core/failures/failure.ts';
+import { toFields } from '../core/values/fields.ts';
+
+type Work<Tx, T> = (tx: Tx) => Promise<T>;
+
+/** Runs `work` with a proxy of a `tx` or a connection. Once `work` has ended, calls of it and of its methods throw. */
+export async function guardCalls<Target, T>(target: Target, work: Work<Target, T>): Promise<T> {
+  let hasEnded = false;
+  function apply(method: () => unknown, _: unknown, args: unknown[]): unknown {
+    if (!hasEnded) return Reflect.apply(method, target, args);
+    throw fatal(
+      'transaction-ended',
+      'the transaction of this tx has ended. Await one statement after the other, and the last before you return',
+    );
+  }
+  function get(original: object, name: string | symbol): unknown {
+    const field = Reflect.get(original, name);
+    return typeof field === 'function' ? new Proxy(field, { apply }) : field;
+  }
+  try {
+    return await work(new Proxy(target as object, { get, apply }) as Target);
+  } finally {
+    hasEnded = true;
+  }
+}
+
+/** Drizzle's connection is `tx.session.client`. `work` gets copies, because Drizzle rolls back with the originals. */
+export function guardDrizzle<Tx extends object, T>(tx: Tx, work: Work<Tx, T>): Promise<T> {
+  const session = toFields(toFields(tx)['session']);
+  if (!session['client']) return guardCalls(tx, work);
+  return guardCalls(session['client'], (client) => {
+    const guardedSession = copyInstance(session, { client });
+    return guardCalls(copyInstance(tx, { session: guardedSession }), work);
+  });
+}
+
+function copyInstance<Instance extends object>(original: Instance, changes: object): Instance {
+  return Object.assign(Object.create(Object.getPrototypeOf(original)), original, changes);
+}
+
+/** What we use of TypeORM's `tx.queryRunner`. */
+interface QueryRunner {
+  /** Returns `databaseConnection`. Every statement calls it. */
+  connect(): Promise<unknown>;
+  readonly databaseConnection: unknown;
+  /** 1 in a transaction, and one more for each open savepoint. */
+  transactionDepth: number;
+}
+
+/**
+ * TypeORM's subscribers recognize a transaction by its runner, so `work` can't get a copy. Instead, the runner looks
+ * at who calls it. Code that `work` has started gets a guarded connection. TypeORM's own commit or rollback gets the
+ * real one, and so do the subscribers that it calls.
+ */
+export function createTypeOrmGuard() {
+  /** The runner whose `work` has started the calling code. */
+  const caller = new AsyncLocalStorage<QueryRunner>();
+
+  return async function guardTypeOrm<Tx, T>(tx: Tx, work: Work<Tx, T>): Promise<T> {
+    const runner = findRunner(tx);
+    if (runner === undefined) return guardCalls(tx, work);
+    const connection = runner.databaseConnection;
+    // This is `undefined`, unless the `work` of another transaction has opened this one.
+    const opener = caller.getStore();
+    try {
+      return await guardCalls(connection, (guarded) => {
+        runner.connect = async () => (caller.getStore() === opener ? connection : guarded);
+        return caller.run(runner, () => guardCalls(tx, work));
+      });
+    } finally {
+      // If a branch has a savepoint open, TypeORM would roll back only that, and the next commit would save the rest.
+      runner.transactionDepth = 1;
+    }
+  };
+}
+
+/** Finds none inside a test's outer transaction, because other code goes on using that runner. */
+function findRunner(tx: unknown): QueryRunner | undefined {
+  const runner = toFields(tx)['queryRunner'];
+  const { databaseConnection, transactionDepth } = toFields(runner);
+  return databaseConnection && transactionDepth === 1 ? (runner as QueryRunner) : undefined;
+}
