@@ -1,5 +1,5 @@
 import { toFields } from '../core/values/fields.ts';
-import { isWellFormed } from '../core/values/json.ts';
+import { isWellFormed, parseReceivedJson } from '../core/values/json.ts';
 import { parseJsonBody } from './parse-body.ts';
 
 /**
@@ -24,7 +24,7 @@ export function findJobKey(body = ''): string | undefined {
  * @throws Failure `body-not-json`
  */
 export function unwrapEvent(body: string): unknown {
-  return unwrapValue(parseJsonBody(body, JSON.parse));
+  return unwrapValue(parseJsonBody(body, parseReceivedJson));
 }
 
 function unwrapValue(value: unknown): unknown {

@@ -213,6 +213,43 @@ describe('a body', () => {
   });
 });
 
+describe('a byte order mark', () => {
+  const mark = '\uFEFF';
+  const schema = z.unknown();
+  const body = { id: '1800000000000000123', note: `${mark}stays inside a text` };
+  const json = `{"id":${body.id},"note":"${body.note}"}`;
+
+  it.each<[string, BodyParser<unknown>, string]>([
+    ['a queue', { schema }, mark + json],
+    ['SNS', { schema, unwrap: 'sns' }, JSON.stringify({ Message: mark + json })],
+    ['EventBridge', { schema, unwrap: 'event-bridge' }, `${mark}{"detail":${json}}`],
+  ])('is skipped at the start of a body from %s', async (_, parser, input) => {
+    expect((await deliver(parser, input)).bodies).toEqual([body]);
+  });
+
+  it.each([
+    ['kinesis', { Records: [kinesisRecord('A1', 1, mark + json)] }],
+    ['kafka', kafkaEvent(kafkaRecord(['t', 0, 0], { key: 'a', value: mark + json }))],
+  ] as const)('is skipped at the start of a record from %s', async (source, event) => {
+    const bodies: unknown[] = [];
+    const handle = async (record: { body: unknown }) => void bodies.push(record.body);
+
+    await streamHandler({ source, schema, handle })(event as never, contextWithoutDeadline);
+
+    expect(bodies).toEqual([body]);
+  });
+
+  it("doesn't hide a test event of S3", async () => {
+    const event = `${mark}{"Service":"Amazon S3","Event":"s3:TestEvent"}`;
+
+    expect(await deliver({ schema }, event)).toMatchObject({ bodies: [], failed: [] });
+  });
+
+  it('reaches a parser, which may check the signature of the text', async () => {
+    expect((await deliver({ parse: String }, mark + json)).bodies).toEqual([mark + json]);
+  });
+});
+
 describe('an integer that is too long for JavaScript', () => {
   const id = '1800000000000000123';
   const order = `{"id":${id}}`;

@@ -52,6 +52,7 @@ describe('an envelope', () => {
     const envelope = createEnvelope(subject, event);
 
     expect(parseEnvelope(JSON.stringify(envelope))).toEqual(envelope);
+    expect(parseEnvelope(`\uFEFF${JSON.stringify(envelope)}`)).toEqual(envelope);
   });
 
   it.each([

@@ -9,6 +9,11 @@ export type Json =
   | readonly Json[]
   | { readonly [field: string]: Json | undefined };
 
+/** Like `JSON.parse`, but skips a byte order mark, with which some senders in .NET begin a body. */
+export function parseReceivedJson(text: string): Json {
+  return JSON.parse(text.startsWith('\uFEFF') ? text.slice(1) : text);
+}
+
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
@@ -16,9 +21,9 @@ const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
  * string of its digits, because `JSON.parse` would round it. Don't use it for our own JSON, in which 1e20 is a number.
  */
 export function parseForeignJson(text: string): Json {
-  const value = JSON.parse(text);
+  const value = parseReceivedJson(text);
   if (!/\d{16}/.test(text)) return value;
-  return JSON.parse(
+  return parseReceivedJson(
     text.replace(stringOrNumber, (token) => (isLongInteger(token) ? `"${token}"` : token)),
   );
 }
@@ -29,8 +34,8 @@ export function isLongInteger(text: string): boolean {
 
 export type ParseJson = (text: string) => Json;
 
-/** Returns `undefined` if the text is not JSON. */
-export function tryParseJson(text: string, parse: ParseJson = JSON.parse): Json | undefined {
+/** Returns `undefined` if the text is not JSON. To check a text that `JSON.parse` reads later, pass that as `parse`. */
+export function tryParseJson(text: string, parse: ParseJson = parseReceivedJson): Json | undefined {
   try {
     return parse(text);
   } catch {

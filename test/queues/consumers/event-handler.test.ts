@@ -53,6 +53,7 @@ const getSkippedEvents = (backend: TestBackend) =>
 describe('a consumer with a handle function', () => {
   it.each([
     ['unwrapped', JSON.stringify(first)],
+    ['with a byte order mark', `\uFEFF${JSON.stringify(first)}`],
     ['wrapped by SNS', wrapInSns(first)],
     ['wrapped by EventBridge', wrapInEventBridge(first)],
     ['wrapped by EventBridge, then by SNS', wrapInSns(JSON.parse(wrapInEventBridge(first)))],
