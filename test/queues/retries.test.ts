@@ -136,6 +136,16 @@ describe('a failed message', () => {
     expect(backend.visibility.timeouts).toEqual({ A1: minutes(15) });
   });
 
+  it("waits at most 15 minutes if its failure can't be saved, even with a maxDelay of hours", async () => {
+    const backend = new QueueBackend(createTestClock(), { random: maxRandom });
+    backend.store.read = () => Promise.reject(new Error('DynamoDB is down'));
+    const retry = { maxDelay: hours(12) };
+
+    await deliver({ A1: throws(new Error('no')) }, redelivery(20), { backend, retry });
+
+    expect(backend.visibility.timeouts).toEqual({ A1: minutes(15) });
+  });
+
   it.each([
     ['up to a minute in the first hour of an outage', { age: minutes(30), maximum: 60_000 }],
     ['up to five minutes later in an outage', { age: hours(2), maximum: 300_000 }],
