@@ -4,8 +4,8 @@ import type { Rule } from '../../core/resources/queue-limits.ts';
 import type { HandlerQueue } from './handler-queue.ts';
 
 /**
- * Lists the rules for the mappings that the app has added to a function or its aliases. `addEventSource` puts those
- * below the function's construct, while our own is beside it.
+ * Lists the rules for the mappings below a function's construct. `addEventSource` puts them there, also on a result of
+ * `addAlias`. Our own mapping is beside the function.
  */
 export function listAddedMappingRules(handler: lambda.Function, owner: HandlerQueue): Rule[] {
   return handler.node

@@ -131,7 +131,7 @@ describe('lanekeeper build', () => {
       timeoutSeconds: 90,
     });
     expect(stderr).toBe(
-      'Left out the variables of .env: MEMORY, PASSWORD. If the config needs one, set it in your shell\n',
+      'Left out the variables of .env, unless your own code loads that file: MEMORY, PASSWORD. If the config needs one, set it in your shell\n',
     );
   });
 

@@ -38,7 +38,7 @@ export const build = defineCommand({
 function leaveOutDotEnv({ env, namesFromDotEnv = [], log }: Shell): Record<string, string> {
   if (namesFromDotEnv.length > 0)
     log(
-      `Left out the variables of .env: ${namesFromDotEnv.join(', ')}. If the config needs one, set it in your shell`,
+      `Left out the variables of .env, unless your own code loads that file: ${namesFromDotEnv.join(', ')}. If the config needs one, set it in your shell`,
     );
   const variables = Object.entries(env).filter(([name]) => !namesFromDotEnv.includes(name));
   return Object.fromEntries(variables) as Record<string, string>;
