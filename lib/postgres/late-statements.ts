@@ -1,4 +1,4 @@
-// Refuses the statements that a transaction's code sends after it has ended. Many clients would accept this:
+// Refuses statements that are sent after their transaction has ended. Many clients would accept this:
 // 1. One branch of a `Promise.all` fails, and the transaction rolls back.
 // 2. Another branch runs its next statement, which commits by itself, or lands in the connection's next transaction.
 // 3. The message is retried, and that statement has its effect twice.
@@ -19,17 +19,20 @@ export async function guardCalls<Target, T>(target: Target, work: Work<Target, T
     if (!hasEnded) return Reflect.apply(method, target, args);
     throw fatal(
       'transaction-ended',
-      'the transaction of this tx has ended. Await one statement after the other, and the last before you return',
+      'the transaction of this tx has ended. Await each statement before you start the next one or return',
     );
   }
   function get(original: object, name: string | symbol): unknown {
     const field = Reflect.get(original, name);
     return typeof field === 'function' ? new Proxy(field, { apply }) : field;
   }
+  const traps: ProxyHandler<object> = { get };
   try {
-    return await work(new Proxy(target as object, { get, apply }) as Target);
+    return await work(new Proxy(target as object, traps) as Target);
   } finally {
     hasEnded = true;
+    // The `tx` of Postgres.js is a function. An earlier trap would push the user's line out of its errors' stacks.
+    traps.apply = apply;
   }
 }
 
@@ -51,7 +54,7 @@ function copyInstance<Instance extends object>(original: Instance, changes: obje
 interface QueryRunner {
   /** Returns `databaseConnection`. Every statement calls it. */
   connect(): Promise<unknown>;
-  readonly databaseConnection: unknown;
+  readonly databaseConnection: { query(sql: string): Promise<unknown> };
   /** 1 in a transaction, and one more for each open savepoint. */
   transactionDepth: number;
 }
@@ -62,20 +65,25 @@ interface QueryRunner {
  * real one, and so do the subscribers that it calls.
  */
 export function createTypeOrmGuard() {
-  /** The runner whose `work` has started the calling code. */
-  const caller = new AsyncLocalStorage<QueryRunner>();
+  /** Identifies the `work` that has started the calling code. */
+  const caller = new AsyncLocalStorage<symbol>();
 
   return async function guardTypeOrm<Tx, T>(tx: Tx, work: Work<Tx, T>): Promise<T> {
     const runner = findRunner(tx);
     if (runner === undefined) return guardCalls(tx, work);
     const connection = runner.databaseConnection;
-    // This is `undefined`, unless the `work` of another transaction has opened this one.
+    // TypeORM commits and rolls back in the context that has called us, which may be the `work` of another transaction.
     const opener = caller.getStore();
+    const isCalledByWork = () => caller.getStore() !== opener;
     try {
       return await guardCalls(connection, (guarded) => {
-        runner.connect = async () => (caller.getStore() === opener ? connection : guarded);
-        return caller.run(runner, () => guardCalls(tx, work));
+        runner.connect = async () => (isCalledByWork() ? guarded : connection);
+        return caller.run(Symbol('work'), () => guardCalls(tx, work));
       });
+    } catch (error) {
+      // Wait for a branch's last statement. If that is a savepoint, its answer raises the depth.
+      await connection.query('').catch(() => {});
+      throw error;
     } finally {
       // If a branch has a savepoint open, TypeORM would roll back only that, and the next commit would save the rest.
       runner.transactionDepth = 1;
@@ -83,7 +91,10 @@ export function createTypeOrmGuard() {
   };
 }
 
-/** Finds none inside a test's outer transaction, because other code goes on using that runner. */
+/**
+ * Returns `undefined` if the internal fields are missing. It also does so inside an outer transaction, such as a test's,
+ * because other code goes on using that runner.
+ */
 function findRunner(tx: unknown): QueryRunner | undefined {
   const runner = toFields(tx)['queryRunner'];
   const { databaseConnection, transactionDepth } = toFields(runner);

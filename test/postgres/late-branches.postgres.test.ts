@@ -13,6 +13,7 @@ import {
   fromTypeOrm,
   type PostgresAdapter,
 } from 'lanekeeper/postgres';
+import connectPostgresJs from 'postgres';
 import { DataSource, type EntityManager, EntitySchema } from 'typeorm';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { contextWithoutDeadline, failedIds, sqsRecord } from '../support/sqs-events.ts';
@@ -128,6 +129,25 @@ describe('with TypeORM', () => {
     expect(await readEffects()).toEqual(['a', 'b', 'c']);
   });
 
+  it('the whole transaction rolls back while a savepoint is on its way', async () => {
+    const { source, adapter, readEffects } = await openSource();
+    source.subscribers.push({
+      beforeTransactionRollback: ({ manager }) => manager.query('select 1'),
+    });
+
+    const failing = adapter.transaction(async (tx) => {
+      await tx.insert(Effect, { text: 'undone' });
+      await Promise.all([
+        tx.query('select 1').then(() => Promise.reject(outOfStock)),
+        tx.transaction((inner) => inner.insert(Effect, { text: 'undone too' })),
+      ]);
+    });
+    await expect(failing).rejects.toBe(outOfStock);
+    await adapter.transaction((tx) => tx.insert(Effect, { text: 'next' }));
+
+    expect(await readEffects()).toEqual(['next']);
+  });
+
   it('a subscriber can write before the commit, after it, and after a rollback', async () => {
     const { source, adapter, readEffects } = await openSource();
     source.subscribers.push({
@@ -155,6 +175,19 @@ describe('with TypeORM', () => {
 
     expect(await readEffects()).toEqual(['kept']);
   });
+});
+
+it('Postgres.js 4 refuses a late statement by itself', async () => {
+  const { url, readEffects } = await openDatabase();
+  const client = connectPostgresJs(url, { max: 1 });
+  onTestFinished(() => client.end());
+
+  await failAndRetry(
+    fromPostgresJs(client),
+    async (tx, pause) => tx`insert into effects (text) values (${await pause()})`,
+  );
+
+  expect(await readEffects()).toEqual(['once']);
 });
 
 describe('a client of another version', () => {
