@@ -74,7 +74,7 @@ function readKey(field: string, text: unknown): string {
 }
 
 function readJsonField(field: string, text: unknown): string {
-  checkField(field, typeof text === 'string' && tryParseJson(text, JSON.parse) !== undefined);
+  checkField(field, typeof text === 'string' && tryParseJson(text) !== undefined);
   return text;
 }
 

@@ -1,6 +1,6 @@
 import type { TraceContext } from '../cloud-event.ts';
 import type { TracedWork } from '../ports/backend.ts';
-import { tryParseJson } from '../values/json.ts';
+import { parseReceivedJson, tryParseJson } from '../values/json.ts';
 
 /**
  * Finds the trace that work belongs to. An outer observer's trace comes first. Otherwise a message can carry one in its
@@ -11,7 +11,9 @@ export function findTraceContext(work: TracedWork): TraceContext | undefined {
   const { body = '', attributes, messageAttributes } = work.record;
   const { traceparent, tracestate } = messageAttributes ?? {};
   return (
-    (body.includes('traceparent') ? findInBody(tryParseJson(body)) : undefined) ??
+    (body.includes('traceparent')
+      ? findInBody(tryParseJson(body, parseReceivedJson))
+      : undefined) ??
     parseW3cHeaders(traceparent?.stringValue, tracestate?.stringValue) ??
     parseXRayHeader(attributes?.AWSTraceHeader)
   );
@@ -22,7 +24,10 @@ function findInBody(body: unknown, depth = 0): TraceContext | undefined {
   if (typeof body !== 'object' || body === null || depth > 2) return undefined;
   const { traceparent, tracestate, Message, detail } = body as Readonly<Record<string, unknown>>;
   if (traceparent !== undefined) return parseW3cHeaders(traceparent, tracestate);
-  return findInBody(typeof Message === 'string' ? tryParseJson(Message) : detail, depth + 1);
+  return findInBody(
+    typeof Message === 'string' ? tryParseJson(Message, parseReceivedJson) : detail,
+    depth + 1,
+  );
 }
 
 /** Version, trace id, span id and flags. Later versions of the standard may append more fields. */

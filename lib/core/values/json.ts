@@ -34,8 +34,8 @@ export function isLongInteger(text: string): boolean {
 
 export type ParseJson = (text: string) => Json;
 
-/** Returns `undefined` if the text is not JSON. To check a text that `JSON.parse` reads later, pass that as `parse`. */
-export function tryParseJson(text: string, parse: ParseJson = parseReceivedJson): Json | undefined {
+/** Returns `undefined` if the text is not JSON. */
+export function tryParseJson(text: string, parse: ParseJson = JSON.parse): Json | undefined {
   try {
     return parse(text);
   } catch {

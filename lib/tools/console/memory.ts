@@ -11,7 +11,7 @@ import {
 } from '../../core/ports/table.ts';
 import type { Instant } from '../../core/time.ts';
 import { toFields } from '../../core/values/fields.ts';
-import { tryParseJson } from '../../core/values/json.ts';
+import { parseReceivedJson, tryParseJson } from '../../core/values/json.ts';
 import type { MemoryStore } from '../../local/dynamodb/memory-store.ts';
 import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
 import type { StoredMessage } from '../../local/sqs/queue-messages.ts';
@@ -51,7 +51,7 @@ function describeStoredMessage(message: StoredMessage, now: Instant) {
  * Returns the job's key for a job's message or an event. For the user's own message, it returns the `id` in its body.
  */
 function findLabel(body: string): string | undefined {
-  const { key, id, specversion } = toFields(tryParseJson(body));
+  const { key, id, specversion } = toFields(tryParseJson(body, parseReceivedJson));
   const label = specversion === undefined ? (id ?? key) : key;
   return typeof label === 'string' ? label : undefined;
 }
