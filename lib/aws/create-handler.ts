@@ -5,6 +5,7 @@ import type { Backend } from '../core/ports/backend.ts';
 import { environmentVariables } from '../core/resources/resources.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
 import { consoleObserver } from '../core/telemetry/log-lines.ts';
+import { toFields } from '../core/values/fields.ts';
 import { createHandlerOn } from '../queues/create-handler.ts';
 import type { Definition } from '../queues/definition.ts';
 import { findLocalCreator } from '../queues/wrap.ts';
@@ -66,16 +67,19 @@ export function checkDeployedFor(url: string, definition: Named): void {
   if (ownUrl && ownUrl !== url)
     throw fatal(
       'entry-wrong',
-      `${environmentVariables.queue} is ${ownUrl}, but startWorker got a definition for ${url}. Use the variable as its key in queues, and give each further queue its own definition and process`,
+      `${environmentVariables.queue} is ${ownUrl}, but startWorker got a definition for ${url}. Write queues: { [process.env.${environmentVariables.queue}]: definition }, and give each further queue its own definition and process`,
     );
 }
 
 /** Returns both names if `LANEKEEPER_WORKER` says that this process was deployed for another definition. */
 function findWorkerMismatch(definition: Named) {
   const deployed = process.env[environmentVariables.worker];
-  const definitions: readonly { name: string; sharedQueue?: string }[] = [definition].flat();
-  const wrong = definitions.find(({ name, sharedQueue = name }) => sharedQueue !== deployed);
-  return deployed && wrong ? { deployed, given: wrong.name } : undefined;
+  const given = [definition]
+    .flat()
+    .map(toFields)
+    .map(({ name, sharedQueue = name }) => sharedQueue)
+    .find((name) => name !== deployed);
+  return deployed && typeof given === 'string' ? { deployed, given } : undefined;
 }
 
 function wrongEntryFailure(deployed: string, given: string): Failure {

@@ -53,6 +53,11 @@ describe('a container', () => {
     ],
     ['a second definition', { [own]: pay, [other]: bill }, 'is "pay", but startWorker got "bill"'],
     ['the relay of postgres on its queue', { [own]: relay }, 'got "postgres"'],
+    [
+      'its job, which has moved to a sharedQueue',
+      { [own]: defineJob({ ...settings, name: 'pay', sharedQueue: 'money' }) },
+      'is "pay", but startWorker got "money"',
+    ],
     ['a job that does not share its queue', { [own]: [refund, bill] }, 'got "bill"'],
     [
       'its job on another queue',
