@@ -9,8 +9,8 @@ import type { Emulator } from './emulators.ts';
 /** Options of `onAws`. The constructs of `lanekeeper/infra` set the `LANEKEEPER_…` variables for you. */
 export interface AwsSettings {
   /**
-   * The DynamoDB table for each table name that handlers use, such as `{ jobs: 'my-jobs' }`. It replaces all deployed
-   * names, including those that it lacks.
+   * The DynamoDB table for each table name that handlers use, such as `{ jobs: 'my-jobs' }`. This option replaces the
+   * deployed names instead of adding to them.
    * @default the JSON object in `LANEKEEPER_TABLES`
    */
   readonly tables?: Readonly<Record<string, string>>;
@@ -19,7 +19,7 @@ export interface AwsSettings {
   /**
    * The queues and topics for jobs, events and dead letters, by name, such as `{ events: 'arn:aws:sns:…' }`. Each is
    * the URL or ARN of a queue, the ARN of a FIFO topic, or the ARN of an event bus. Under `*`, you may give the key of
-   * a JSON object in the bucket that lists the queues of further jobs. It replaces all deployed names.
+   * a JSON object in the bucket that lists the queues of further jobs. This option replaces the deployed names too.
    *
    * @default the JSON object in `LANEKEEPER_TARGETS`
    */

@@ -92,8 +92,8 @@ export function createTypeOrmGuard() {
 }
 
 /**
- * Returns `undefined` if the internal fields are missing. It also does so inside an outer transaction, such as a test's,
- * because other code goes on using that runner.
+ * Returns `undefined` if the internal fields are missing. It also does so inside an outer transaction, such as a
+ * test's, because other code goes on using that runner.
  */
 function findRunner(tx: unknown): QueryRunner | undefined {
   const runner = toFields(tx)['queryRunner'];

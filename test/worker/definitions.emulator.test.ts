@@ -64,7 +64,7 @@ describe('startWorker with a definition', () => {
       concurrency: 1,
       async handle(_, { remaining }) {
         log.push(`${Math.round(remaining() / hours(1))} hours left`);
-        await sleep(100);
+        await sleep(500);
         if (log.push('end') === 4) stop.abort();
       },
     });

@@ -22,9 +22,9 @@ export interface Config {
    */
   readonly wrap?: string;
   /**
-   * Your own entry files, by the name of their job, queue or consumer. Each exports a `handler`, and replaces the
-   * generated file. The paths are relative to the config. Only deployed functions load these files.
-   * The file of a container calls `startWorker` instead, and `lanekeeper build` bundles it.
+   * Your own entry files, by the name of their job, queue or consumer. Each replaces the generated file, and its path
+   * is relative to the config. A function's file exports a `handler`. A container's file calls `startWorker`, and only
+   * `lanekeeper build` uses it. `dev` and `startLocal` load neither.
    *
    * @default none
    */

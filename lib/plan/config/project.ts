@@ -1,6 +1,6 @@
 import type { DeployedJobs } from '../../core/ports/backend.ts';
 import type { ResolvedTable } from '../../core/ports/table.ts';
-import type { LimitedSettings } from '../../core/resources/queue-limits.ts';
+import type { RetryAndMargin } from '../../core/resources/queue-limits.ts';
 import type { Duration } from '../../core/time.ts';
 import type { CatalogJob } from '../catalog.ts';
 
@@ -58,7 +58,7 @@ export interface WorkerDescription {
   /** Whether it is a queue or a consumer with `poison: 'block'`. */
   readonly canBlock: boolean;
   /** A job has none, because it doesn't wait in its queue. */
-  readonly limitedSettings?: LimitedSettings | undefined;
+  readonly retryAndMargin?: RetryAndMargin | undefined;
 }
 
 export interface JobDescription {

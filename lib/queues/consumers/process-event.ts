@@ -1,7 +1,7 @@
 import { type CheckedAnswer, plainDone } from '../../batch/answers.ts';
 import type { BatchHandler } from '../../batch/handle-batch.ts';
 import type { MessageCode, MessageHandler, NotProcessed } from '../../batch/message-handler.ts';
-import { blockedDelay } from '../../batch/retries/delays.ts';
+import { chooseBlockedDelay } from '../../batch/retries/delays.ts';
 import type { Message } from '../../batch/sqs-messages.ts';
 import { type Envelope, isReplayForOthers } from '../../core/cloud-event.ts';
 import { classifyError } from '../../core/failures/classify-error.ts';
@@ -71,7 +71,7 @@ async function projectEvent(
   // keeps the message from using up `maxAttempts`. The outcome `failed` logs which events are missing.
   const failure = results.find((result) => result.kind === 'blocked')?.failure;
   if (failure !== undefined) {
-    const delay = blockedDelay(consumer.policy.retry);
+    const delay = chooseBlockedDelay(consumer.policy.retry);
     return { kind: 'redeliver', outcome: { kind: 'failed', failure, delay } };
   }
   // The event is retried as long as that may help one of the projections.

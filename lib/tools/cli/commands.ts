@@ -145,8 +145,8 @@ function escapeOutput(shell: Host): Host {
 }
 
 function listDeploymentFlags({ env }: Host, { stack, region, endpoint }: Record<string, unknown>) {
-  // A variable may be set for this command alone. Without it, a printed command would look in another region, or on
-  // AWS instead of an emulator. But with either flag, it would no longer find `dev`.
+  // The user may have set AWS_REGION or AWS_ENDPOINT_URL for this command alone, so printed commands repeat them as
+  // flags. Those for `dev` don't, because they would then miss it. AWS_DEFAULT_REGION counts only for an emulator.
   const isDeployed = stack || (env[environmentVariables.targets] && !env[environmentVariables.dev]);
   const emulatorRegion = (endpoint ?? env['AWS_ENDPOINT_URL']) && env['AWS_DEFAULT_REGION'];
   const flags = {

@@ -74,9 +74,11 @@ function reportAlarm(
   subject: string,
 ): Alert {
   const title = say`The alarm ${name} is firing`;
-  // The description sends the reader to `status`, which is where they are. Any other command gets the reader's
-  // own options, because the description lacks the region.
-  const meaning = description.replace(/ "lanekeeper status[^"]*" says more\.| --stack [^"]+/, '');
+  const meaning = description
+    // The reader is running `status` already.
+    .replace(/ "lanekeeper status[^"]*" says more\./, '')
+    // `completeCommands` adds the reader's own --stack and --region instead.
+    .replace(/ --stack [^"]+/, '');
   const advice = {
     Failing: explainFailing(source, subject),
     Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,

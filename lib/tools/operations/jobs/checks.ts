@@ -26,17 +26,17 @@ export function createJobChecks(jobs: readonly Job[], source?: Source): JobCheck
     async checkRequest(name, request) {
       const definition = findDefinition(name);
       if (source && !source.catalog.isInferred)
-        requireSameLines(source, createCatalogJob(definition));
+        requireSameGroupAndLimit(source, createCatalogJob(definition));
       return checkRequest(definition, request);
     },
     checkNotification: async (name, request) => prepareNotification(findDefinition(name), request),
   };
 }
 
-/** A job gets its lines from whoever submits it. With the config of another stage, it could overtake its group. */
-function requireSameLines({ kind, name, catalog }: Source, local: CatalogJob): void {
+/** The submitter decides a job's group and limit. With the config of another stage, a job could overtake its group. */
+function requireSameGroupAndLimit({ kind, name, catalog }: Source, local: CatalogJob): void {
   const place = kind === 'dev' ? 'dev' : `the deployment "${name}"`;
-  const advice = `Use the code, the --config and the environment variables that ${place} has`;
+  const advice = `Your config may be that of another stage. Use the same code, --config and variables as ${place}`;
   const deployed = catalog.jobs.find((job) => job.name === local.name);
   if (deployed === undefined)
     throw fatal(
