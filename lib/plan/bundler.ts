@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { relative, sep } from 'node:path';
-import type { BuildFailure, BuildOptions, Metafile } from 'esbuild';
+import type { BuildFailure, BuildOptions, Message, Metafile } from 'esbuild';
 import { fatal } from '../core/failures/failure.ts';
 import { toFields } from '../core/values/fields.ts';
 import { isInstalled } from './own-files.ts';
@@ -47,9 +47,7 @@ export function createBundler(
   return (options) => {
     try {
       const { metafile, warnings } = esbuild.buildSync({ ...defaults, ...options, metafile: true });
-      const own = warnings.filter(({ location }) => !location?.file.includes('node_modules/'));
-      for (const text of esbuild.formatMessagesSync(own, { kind: 'warning' }))
-        warn?.(text.trimEnd());
+      if (warn) for (const text of formatOwnWarnings(esbuild, warnings)) warn(text);
       return metafile as Metafile;
     } catch (cause) {
       const { errors }: Partial<BuildFailure> = toFields(cause);
@@ -67,6 +65,11 @@ function loadEsbuild(file: string): typeof import('esbuild') {
   if (from !== undefined) return createRequire(from)('esbuild');
   const message = `reading ${file} needs esbuild. Run: npm install --save-dev esbuild`;
   throw fatal('package-missing', message);
+}
+
+function formatOwnWarnings(esbuild: typeof import('esbuild'), warnings: readonly Message[]) {
+  const own = warnings.filter(({ location }) => !location?.file.includes('node_modules/'));
+  return esbuild.formatMessagesSync(own, { kind: 'warning' }).map((text) => text.trimEnd());
 }
 
 /** Formats a path for an import. It is relative, which keeps the hash of a bundle the same on every machine. */
