@@ -81,11 +81,15 @@ export function createTypeOrmGuard() {
         return caller.run(Symbol('work'), () => guardCalls(tx, work));
       });
     } catch (error) {
-      // Wait for a branch's last statement. If that is a savepoint, its answer raises the depth.
+      // A branch may have sent SAVEPOINT just now, and its answer would raise the depth after the reset below. A
+      // connection answers in order, so this empty statement waits for that answer.
       await connection.query('').catch(() => {});
       throw error;
     } finally {
-      // If a branch has a savepoint open, TypeORM would roll back only that, and the next commit would save the rest.
+      // Without this reset, half a transaction could be saved:
+      // 1. One branch opens a savepoint, which raises the depth to 2. Another branch fails.
+      // 2. At that depth, TypeORM rolls back only the savepoint, and returns the connection to the pool.
+      // 3. The next commit on that connection saves what came before the savepoint.
       runner.transactionDepth = 1;
     }
   };
