@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { mapValues } from '../../lib/core/values/json.ts';
 import type { createManifest } from '../../lib/plan/manifest.ts';
 import { countMessages, createFifoQueue, readQueueArn } from '../aws/support/queues.ts';
 import { createTestResources } from '../aws/support/resources.ts';
 import { writeProject } from '../infra/project-files.ts';
 import { emulatorEndpoint, parseJsonLines, runCli } from '../support/cli.ts';
+import { fillPlaceholders } from '../support/placeholders.ts';
 import { waitUntil } from '../tools/dev/project.ts';
 
 const files = {
@@ -62,9 +62,7 @@ async function deploy() {
   };
   const fill = (variables: Record<string, string> = {}) => ({
     AWS_ENDPOINT_URL: emulatorEndpoint,
-    ...mapValues(variables, (text) =>
-      text.replaceAll(/\$\{(.*?)\}/g, (_, path) => values[path] ?? expect.unreachable(path)),
-    ),
+    ...fillPlaceholders(variables, (path) => values[path] ?? expect.unreachable(path)),
   });
   const environment = fill(containers['queue-orders']?.environment);
   return {

@@ -7,6 +7,7 @@ import { createManifest } from '../../../lib/plan/manifest.ts';
 import { createPlan } from '../../../lib/plan/plan.ts';
 import { createPostgres } from '../../../lib/postgres/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
+import { fillPlaceholders } from '../../support/placeholders.ts';
 import { formatValue, listPermissions } from '../permissions.ts';
 import {
   createLanekeeper,
@@ -74,9 +75,8 @@ describe("a container's variables", () => {
     const lanekeeper = getLanekeeper();
     const resolve = (text: string) => formatValue(Stack.of(lanekeeper).resolve(text));
 
-    const ofManifest = mapValues(createManifest(plan).containers[id]?.environment ?? {}, (text) =>
-      resolve(text.replaceAll(/\$\{(.*?)\}/g, (_, placeholder) => findValue(placeholder))),
-    );
+    const variables = createManifest(plan).containers[id]?.environment ?? {};
+    const ofManifest = mapValues(fillPlaceholders(variables, findValue), resolve);
 
     expect(mapValues(lanekeeper.workerEnvironment(name), resolve)).toEqual(ofManifest);
     expect(ofManifest['LANEKEEPER_WORKER']).toBe(name);

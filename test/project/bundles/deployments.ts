@@ -9,6 +9,7 @@ import { formatTemplateValue, type TemplateValue } from '../../../lib/infra/temp
 import type { createManifest } from '../../../lib/plan/manifest.ts';
 import { toTemplate } from '../../infra/stacks.ts';
 import { runCli } from '../../support/cli.ts';
+import { fillPlaceholders } from '../../support/placeholders.ts';
 import { type AwsStub, formatArn } from './aws-stub.ts';
 
 /** A function or a container. */
@@ -89,7 +90,7 @@ export async function build(config: string, aws: AwsStub): Promise<Deployed[]> {
   const { functions, containers, queues }: ReturnType<typeof createManifest> = JSON.parse(
     readFileSync(join(folder, 'manifest.json'), 'utf8'),
   );
-  const formatPlaceholder = (_: string, path: string) => {
+  const formatPlaceholder = (path: string) => {
     const [kind = '', id = '', attribute] = path.split('.');
     const name = `${kind}-${id}${kind === 'topics' || queues[id]?.fifo ? '.fifo' : ''}`;
     if (attribute === 'url') return aws.formatQueueUrl(name);
@@ -99,8 +100,6 @@ export async function build(config: string, aws: AwsStub): Promise<Deployed[]> {
     ...settings,
     id,
     bundle: join(folder, id, 'index.mjs'),
-    environment: mapValues(settings.environment, (value) =>
-      value.replaceAll(/\$\{([^}]+)\}/g, formatPlaceholder),
-    ),
+    environment: fillPlaceholders(settings.environment, formatPlaceholder),
   }));
 }
