@@ -1,6 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, days, hours } from '../../lib/index.ts';
+import {
+  type Backend,
+  days,
+  hours,
+  minutes,
+  permanent,
+  type QueueSettings,
+} from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { startLocalSource } from '../support/local-source.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 describe('a message that keeps waiting', () => {
@@ -25,6 +33,61 @@ describe('a message that keeps waiting', () => {
     await local.clock.advance(hours(23));
 
     expect(queue.deadLetters()).toMatchObject([{ code: 'waited-too-long' }]);
+  });
+});
+
+describe('a dead letter that is refused shortly before its message expires', () => {
+  type Settings = QueueSettings<string, never>;
+  const fail = (error: Error) => () => Promise.reject(error);
+
+  /** Two messages of a group get their first try two hours before their expiry. The first dead letter is refused. */
+  async function refuseDeadLetter(settings: Settings) {
+    const createHandler = (backend: Backend) =>
+      createQueueHandler(settings, { ...backend, readRetention: async () => days(1) });
+    const { local, parts } = startLocalSource(defineQueues({ 'hooks.fifo': createHandler }));
+    await using _ = local;
+    const [worker] = parts.queueWorkers.values();
+    worker?.queue.setPaused(true);
+    for (const body of [1, 2]) await local.queue('hooks.fifo').send(body, { group: 'ada' });
+    await local.clock.advance(hours(22));
+    local.faults.rejectMessage();
+    worker?.queue.setPaused(false);
+
+    await local.clock.advance(minutes(10));
+    return {
+      failures: local.telemetry('message-failed'),
+      deadLetters: local.queue('hooks.fifo').deadLetters(),
+    };
+  }
+
+  it.each<[string, Settings]>([
+    [
+      'a backoff',
+      {
+        parse: String,
+        retry: { baseDelay: hours(6), maxDelay: hours(12) },
+        handle: fail(new Error('no answer')),
+      },
+    ],
+    [
+      'a retryLater',
+      { parse: String, handle: async (_, { retryLater }) => retryLater({ after: hours(10) }) },
+    ],
+  ])('is logged, and sent again within minutes, despite %s of hours', async (_, settings) => {
+    const { failures, deadLetters } = await refuseDeadLetter(settings);
+
+    expect(deadLetters).toMatchObject([{ body: '1' }, { body: '2' }]);
+    expect(failures).toMatchObject([{ failure: { code: 'dead-letter-unsent' } }]);
+  });
+
+  it('leaves a blocked group counted as blocked', async () => {
+    const handle = fail(permanent('bad', 'it is bad'));
+
+    const { failures } = await refuseDeadLetter({ parse: String, poison: 'block', handle });
+
+    expect(failures).toMatchObject([
+      { failure: { code: 'dead-letter-unsent' }, blocksGroup: true },
+    ]);
   });
 });
 
