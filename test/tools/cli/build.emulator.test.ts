@@ -118,6 +118,18 @@ describe('lanekeeper build', () => {
     expect(readManifest().functions['queue-orders']?.memorySize).toBe(1024);
   });
 
+  it("leaves no other stage's build to deploy if the config throws", async () => {
+    const { cwd, folder } = createProject(
+      'memorySize: z.coerce.number().parse(process.env.MEMORY)',
+    );
+    expect(await runCli(['build'], { cwd, env: { MEMORY: '1024' } })).toMatchObject({ code: 0 });
+
+    const { code } = await runCli(['build'], { cwd });
+
+    expect(code).not.toBe(0);
+    expect(existsSync(folder)).toBe(false);
+  });
+
   it('leaves out the variables of .env, and prints their names', async () => {
     const { cwd, readManifest } = createProject(
       'memorySize: Number(process.env.MEMORY ?? 2048), timeout: lk.seconds(Number(process.env.TIMEOUT))',
