@@ -1,5 +1,6 @@
 // A branch of `Promise.all` goes on with an object that it got from `tx`, after another branch has failed.
 // If these tests fail after an upgrade of an ORM, check the internal fields that lib/postgres/late-statements.ts uses.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgTable, text } from 'drizzle-orm/pg-core';
@@ -111,6 +112,17 @@ describe('with TypeORM', () => {
     const { adapter, readEffects } = await openSource();
 
     await failAndRetry(adapter, branch);
+
+    expect(await readEffects()).toEqual(['once']);
+  });
+
+  it("a late branch saves its row once if a shared limiter runs it in another transaction's context", async () => {
+    const { adapter, readEffects } = await openSource();
+    const limit = await adapter.transaction(async () => AsyncLocalStorage.snapshot());
+
+    await failAndRetry(adapter, (tx, pause) =>
+      limit(async () => tx.getRepository(Effect).insert({ text: await pause() })),
+    );
 
     expect(await readEffects()).toEqual(['once']);
   });

@@ -134,6 +134,9 @@ describe('with Drizzle', () => {
         name === 'delete' ? markDeleted(receiver) : Reflect.get(tx, name, receiver),
     });
 
+  const passWritesOn = (tx: Tx) =>
+    new Proxy(tx, { set: (_, name, value) => Reflect.set(tx, name, value) });
+
   it("a proxy's soft delete keeps the row", async () => {
     const { adapter, readEffects } = await adapt(addSoftDeletes);
     await adapter.transaction((tx) => tx.execute(insert('kept')));
@@ -176,12 +179,12 @@ describe('with Drizzle', () => {
   describe.each<[string, (target: object, name: string, value: unknown) => unknown]>([
     ['assigns', Reflect.set],
     ['defines', (target, name, value) => Object.defineProperty(target, name, { value })],
-  ])('a handler that %s its own', (_, patch) => {
+  ])('a handler that %s a method', (_, patch) => {
     it.each([
       ['execute', (tx: Tx) => Object(tx)],
       ['prepareQuery', (tx: Tx) => Object(tx).session],
-    ])('%s sees its statements, and is rolled back', async (name, findOwner) => {
-      const { adapter, readEffects } = await adapt();
+    ])('is rolled back without its patch of %s', async (name, findOwner) => {
+      const { adapter, readEffects } = await adapt(passWritesOn);
       const seen: unknown[] = [];
 
       const failing = adapter.transaction(async (tx) => {
@@ -262,6 +265,14 @@ describe("a patch of TypeORM's runner.connect", () => {
     expect(await readEffects()).toEqual(['ada']);
   });
 
+  it('is wrapped only once, however many transactions the runner serves', async () => {
+    const { runner, adapter } = await openRunner();
+    patchConnect(runner, setTenant);
+    const readConnect = () => adapter.transaction(async () => runner.connect);
+
+    expect(await readConnect()).toBe(await readConnect());
+  });
+
   it('can wrap the connection', async () => {
     const { runner, adapter } = await openRunner();
     const seen: unknown[] = [];
@@ -313,7 +324,20 @@ describe('a postgres.transaction that joins an open transaction of TypeORM', () 
     expect(await readEffects()).toEqual(['next']);
   });
 
-  it("leaves the user's own transaction usable, also inside an independent one", async () => {
+  it('rolls back with it if the inner work fails', async () => {
+    const { postgres, save, readEffects } = await openJoining();
+
+    const failing = postgres.transaction(async (tx) => {
+      await tx.query(insert('undone'));
+      await postgres.transaction(() => Promise.reject(outOfStock));
+    });
+    await expect(failing).rejects.toBe(outOfStock);
+    await save('next');
+
+    expect(await readEffects()).toEqual(['next']);
+  });
+
+  it("leaves the user's own transaction usable from another transaction's work", async () => {
     const { postgres, current, join, save, readEffects } = await openJoining(2);
 
     await join(async (own) => {
