@@ -9,7 +9,6 @@ import { onAws } from 'lanekeeper/aws';
 import {
   createPostgres,
   fromDrizzle,
-  fromPg,
   fromPostgresJs,
   fromTypeOrm,
   type PostgresAdapter,
@@ -18,8 +17,8 @@ import connectPostgresJs from 'postgres';
 import { DataSource, type EntityManager, EntitySchema } from 'typeorm';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { contextWithoutDeadline, failedIds, sqsRecord } from '../support/sqs-events.ts';
-import { createDatabase, openPool } from './support/database.ts';
-import { createShop, shopSchema } from './support/shop.ts';
+import { openPool } from './support/database.ts';
+import { createShopDatabase } from './support/shop.ts';
 
 /** Saves the text that `pause` returns. In the first attempt, the other branch fails during that pause. */
 type Branch<Tx> = (tx: Tx, pause: () => Promise<string>) => Promise<unknown>;
@@ -56,11 +55,10 @@ async function failAndRetry<Tx>(adapter: PostgresAdapter<Tx>, branch: Branch<Tx>
   expect(await deliver((tx) => branch(tx, async () => 'once'))).toEqual([]);
 }
 
-async function openDatabase() {
-  const { url, pool } = await createDatabase(`${shopSchema}
-    create function lanekeeper.pause(text) returns text language sql return pg_sleep(0.05)::text`);
-  return { url, readEffects: createShop(fromPg(pool)).readEffects };
-}
+const openDatabase = () =>
+  createShopDatabase(
+    'create function lanekeeper.pause(text) returns text language sql return pg_sleep(0.05)::text',
+  );
 
 describe('with Drizzle', () => {
   const effects = pgTable('effects', { text: text('text') });

@@ -19,20 +19,15 @@ import type { PoolClient } from 'pg';
 import connectPostgresJs from 'postgres';
 import { DataSource, type EntityManager, type QueryRunner } from 'typeorm';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createDatabase, openPool } from './support/database.ts';
+import { openPool } from './support/database.ts';
 import { openPrisma } from './support/prisma.ts';
-import { createShop, shopSchema, usePglite } from './support/shop.ts';
+import { createShopDatabase, usePglite } from './support/shop.ts';
 
 type Work<Tx, T = unknown> = (tx: Tx) => Promise<T>;
 type Wrap = <Tx extends object>(tx: Tx) => Tx;
 
 const outOfStock = new Error('out of stock');
 const insert = (text: string) => `insert into effects (text) values ('${text}')`;
-
-async function openDatabase() {
-  const { url, pool } = await createDatabase(shopSchema);
-  return { url, readEffects: createShop(fromPg(pool)).readEffects };
-}
 
 async function openSource(url: string, poolSize = 1): Promise<DataSource> {
   const source = await new DataSource({ type: 'postgres', url, poolSize }).initialize();
@@ -107,7 +102,7 @@ describe("the user's proxy around tx", () => {
   };
 
   it.each(Object.entries(clients))('sees the statements with %s', async (_, runStatement) => {
-    const { url } = await openDatabase();
+    const { url } = await createShopDatabase();
     const seen: unknown[] = [];
 
     await runStatement(url, (tx) => audit(tx, seen));
@@ -122,7 +117,7 @@ describe('with Drizzle', () => {
   type Tx = Parameters<Parameters<ReturnType<typeof connect>['transaction']>[0]>[0];
 
   async function adapt(wrap = (tx: Tx) => tx) {
-    const { url, readEffects } = await openDatabase();
+    const { url, readEffects } = await createShopDatabase();
     const adapter = fromDrizzle(wrapTransactions(connect(url), 'transaction', wrap), sql);
     return { adapter, readEffects };
   }
@@ -241,7 +236,7 @@ describe("a patch of TypeORM's runner.connect", () => {
   }
 
   async function openRunner() {
-    const { url, readEffects } = await openDatabase();
+    const { url, readEffects } = await createShopDatabase();
     const runner = (await openSource(url)).createQueryRunner();
     return { runner, adapter: fromTypeOrm(runner.manager), readEffects };
   }
@@ -287,7 +282,7 @@ describe("a patch of TypeORM's runner.connect", () => {
 describe('a postgres.transaction that joins an open transaction of TypeORM', () => {
   /** `join` opens a transaction only if its caller has none, as typeorm-transactional does. */
   async function openJoining(poolSize?: number) {
-    const { url, readEffects } = await openDatabase();
+    const { url, readEffects } = await createShopDatabase();
     const source = await openSource(url, poolSize);
     const current = new AsyncLocalStorage<EntityManager>();
     function join<T>(work: Work<EntityManager, T>): Promise<T> {

@@ -4,6 +4,7 @@ import { defineQueue } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import {
   createPostgres,
+  fromPg,
   fromPglite,
   type PostgresAdapter,
   type PostgresSettings,
@@ -11,6 +12,7 @@ import {
 } from 'lanekeeper/postgres';
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 import { z } from 'zod';
+import { createDatabase } from './database.ts';
 
 export const Note = z.object({ text: z.string() });
 
@@ -62,6 +64,12 @@ export async function writeEffect(tx: Queryable, text: string): Promise<number> 
     text,
   ]);
   return Object(rows[0]).number;
+}
+
+/** Creates a database with the shop's tables on the shared server, for the current test, and runs `sql` in it. */
+export async function createShopDatabase(sql = '') {
+  const { url, pool } = await createDatabase(shopSchema + sql);
+  return { url, readEffects: createShop(fromPg(pool)).readEffects };
 }
 
 /** Starts one PGlite for the tests of a file, because that takes seconds, and gives each test empty tables. */
