@@ -61,7 +61,7 @@ describe.concurrent('a transfer with S3', () => {
   it('is sent again, whole, if an upload gets no response', async ({ expect }) => {
     const sizes: number[] = [];
     await using server = await startServer(async (request, response) => {
-      if (sizes.push((await buffer(request)).length) > 1) response.end();
+      if (sizes.push((await buffer(request)).length) > 1) response.setHeader('etag', '"a"').end();
     });
 
     const result = await openBucket(server.url).create('a', mebibytes(1, 0), {

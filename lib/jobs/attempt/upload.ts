@@ -39,7 +39,7 @@ export async function uploadCandidate(
       { facts: { key } },
     );
   if (created.kind !== 'unconfirmed') return toObjectInfo(created.stored);
-  // The response was lost. If all bytes were sent, the object itself shows whether the upload succeeded.
+  // S3 has confirmed nothing. If all bytes were sent, the object itself shows whether the upload succeeded.
   const found = created.sent && (await bucket.head(key));
   attempt.ensureOpen();
   if (found && isOwnUpload(found, attemptId, created.sent)) return toObjectInfo(found);
