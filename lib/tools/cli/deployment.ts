@@ -4,6 +4,8 @@ import { loadNames } from '../../aws/stored-names.ts';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { overrideBackend } from '../../core/ports/backend.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
+import { toFields } from '../../core/values/fields.ts';
+import { tryParseJson } from '../../core/values/json.ts';
 import { readDeployedCatalog } from '../../plan/deployed-catalog.ts';
 import { requireRegion } from '../doctor/access-errors.ts';
 import { SqsQueueAdmin } from '../operations/aws/queue-admin.ts';
@@ -55,10 +57,24 @@ export interface Deployment extends Shell {
  * Connects to the resources of `--stack`, or else to those in the variables, or else to this folder's `lanekeeper dev`.
  */
 export async function connect(shell: Shell, options: DeploymentOptions): Promise<Deployment> {
+  announceDeployment(shell, options);
   const devUrl = selectDev(shell, options);
   const source =
     shell.source ?? (await (devUrl ? connectToDev(shell, devUrl) : connectToAws(shell, options)));
   return { ...shell, source: { ...source, configPath: shell.configPath } };
+}
+
+/**
+ * In a terminal, says which deployment the variables select, because a shell may still have those of another stage.
+ * Call it before `selectDev`, which copies the variables of `dev` into the environment.
+ */
+export function announceDeployment({ ask, env, log }: Shell, options: DeploymentOptions): void {
+  const { dev, tables, bucket, targets } = environmentVariables;
+  const usesDev = env[dev] && (options.endpoint ?? options.region) === undefined;
+  if (ask === undefined || options.stack !== undefined || usesDev) return;
+  const readFirst = (name: string) => Object.values(toFields(tryParseJson(env[name] ?? '')))[0];
+  const resource = env[bucket] || readFirst(tables) || readFirst(targets);
+  if (resource) log(`using the deployment of ${resource}, from the LANEKEEPER_* variables`);
 }
 
 /** Returns a source that shows the number of rows that it has read as progress. */
