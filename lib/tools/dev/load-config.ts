@@ -1,4 +1,4 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -23,7 +23,7 @@ export function findConfigFile(path: string | undefined, cwd: string): string {
   const candidates = (path === undefined ? configFileNames : [path]).map((name) =>
     resolve(cwd, name),
   );
-  const file = candidates.find((candidate) => existsSync(candidate));
+  const file = candidates.find((each) => existsSync(each) && statSync(each).isFile());
   if (file !== undefined) return file;
   throw fatal(
     'config-missing',

@@ -130,6 +130,17 @@ describe('lanekeeper build', () => {
     expect(existsSync(folder)).toBe(false);
   });
 
+  it('refuses a folder as --config, and keeps the build beside that folder', async () => {
+    const { cwd, folder } = createProject();
+    mkdirSync(folder, { recursive: true });
+    const subfolder = join(cwd, 'functions');
+
+    const { code, stderr } = await runCli(['build', '--config', '.'], { cwd: subfolder });
+
+    expect(existsSync(folder)).toBe(true);
+    expect([code, stderr]).toEqual([2, `config-missing: there is no file ${subfolder}\n`]);
+  });
+
   it('leaves out the variables of .env, and prints their names', async () => {
     const { cwd, readManifest } = createProject(
       'memorySize: Number(process.env.MEMORY ?? 2048), timeout: lk.seconds(Number(process.env.TIMEOUT))',

@@ -81,6 +81,7 @@ describe('wrong usage', () => {
     ['doctor prod', /^usage-wrong: expected no arguments, got "prod"/],
     ['doctor --stack x --endpoint localhost:4566', /^setting-malformed: .*got "localhost:4566"/],
     ['dev --config none.ts', /^config-missing: there is no file .*none\.ts/],
+    ['dev --config lib', /^config-missing: there is no file .*lib$/],
     ['dev --host 1', /^usage-wrong: Unknown option '--host' \(see "lanekeeper dev --help"\)/],
     ['jobs show count -7', /^usage-wrong: Unknown option '-7'. Put arguments .* after --/],
   ])('"%s" prints one line and exits with 2', async (commandLine, message) => {
