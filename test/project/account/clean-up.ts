@@ -33,21 +33,33 @@ interface Leftover {
   remove(): Promise<unknown>;
 }
 
+interface CleanUpResult {
+  /** A line for each thing that may be left. */
+  readonly left: readonly string[];
+  /** Has CloudFormation's reason if the stack's first deletion has failed, even if the second has succeeded. */
+  readonly errors: readonly string[];
+}
+
 /** Only names of this form are ever cleaned up. */
 export const runNamePattern = /^lanekeeper-test-[0-9a-f]{6}$/;
 
 /**
  * Deletes the stack, and then all that still has its name in front: the resources of the contract suites, and log groups
- * that a late log line has created again. It never throws, and returns a line for each thing that may be left.
+ * that a late log line has created again. It never throws.
  */
-export async function cleanUp(clients: Clients, name: string): Promise<string[]> {
+export async function cleanUp(clients: Clients, name: string): Promise<CleanUpResult> {
   const stack = { label: `stack ${name}`, remove: () => deleteStack(clients, name) };
   const firstTry = await removeAll([stack]);
   const left = await listLeftovers(clients, name).then(removeAll, (error) => [
     `anything whose name starts with ${name} (${formatError(error)})`,
   ]);
   // A bucket that isn't empty stops the deletion of its stack, but it is gone now.
-  return [...(firstTry.length === 0 ? [] : await removeAll([stack])), ...left];
+  const secondTry = firstTry.length === 0 ? [] : await removeAll([stack]);
+  // The command `cdk destroy` has no second try, so a user would be left with this failure.
+  const errors = firstTry
+    .filter((line) => line.includes('DELETE_FAILED'))
+    .map((line) => `The first deletion failed: ${line}`);
+  return { left: [...secondTry, ...left], errors };
 }
 
 async function removeAll(leftovers: readonly Leftover[]): Promise<string[]> {

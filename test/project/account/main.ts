@@ -30,7 +30,7 @@ async function runCommand(args: readonly string[]): Promise<number> {
     // In another account or region there is nothing to find, which would look like success.
     const { id, region } = await readIdentity(clients);
     console.log(`Deleting all that is left of ${given} in the account ${id}, region ${region}.`);
-    const left = await cleanUp(clients, given);
+    const { left } = await cleanUp(clients, given);
     console.log(formatLeftovers(given, left));
     return left.length === 0 ? 0 : 1;
   }
@@ -99,7 +99,8 @@ async function runTest(run: Run): Promise<number> {
   const wasInterrupted = run.signal.aborted;
 
   console.log('Deleting the stack. This takes some minutes on AWS, and Ctrl-C does not stop it.');
-  const left = await cleanUp(run.clients, run.name);
+  const { left, errors: deletionErrors } = await cleanUp(run.clients, run.name);
+  errors.push(...deletionErrors);
 
   const duration = Date.now() - startedAt;
   const all = addMissingResults(results, wasInterrupted);
