@@ -1,0 +1,61 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { compileCacheEnv, unreachableEndpoint } from '../../support/cli.ts';
+import { copySample } from '../terraform/project.ts';
+
+const guide = readFileSync('docs/guides/deploy-with-terraform.md', 'utf8');
+const [, snippet = ''] = /```sh\n(export STAGE=[^`]+)```/.exec(guide) ?? [];
+
+/** Shell functions stand in for both programs. `npx --no-install lanekeeper` runs the sources. */
+const programs = `
+  npx() { shift 2; "${process.execPath}" --conditions=lanekeeper-source "${resolve('lib/tools/cli/main.ts')}" "$@"; }
+  terraform() {
+    case "$1" in
+      apply) [ "$ANSWER" = yes ] ;;
+      output) echo "export LANEKEEPER_BUCKET='shop-$STAGE'" ;;
+    esac
+  }`;
+
+/** Runs the snippet and then a command, in a shell that still has the variables of staging. */
+function runAfterSnippet(command: string, { answer = 'yes', isConfigBroken = false }) {
+  const cwd = copySample();
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  if (isConfigBroken) writeFileSync(join(cwd, 'lanekeeper.config.ts'), 'throw new Error("no");');
+  const env = {
+    ...compileCacheEnv,
+    PATH: process.env['PATH'],
+    ANSWER: answer,
+    AWS_ENDPOINT_URL: unreachableEndpoint,
+    LANEKEEPER_TABLES: '{"jobs":"shop-staging-jobs"}',
+    LANEKEEPER_BUCKET: 'shop-staging',
+    LANEKEEPER_TARGETS: '{}',
+  };
+  return spawnSync('sh', ['-c', `${programs}\n${snippet}${command}`], {
+    cwd,
+    env,
+    encoding: 'utf8',
+  });
+}
+
+describe('the snippet for stages in "Deploy with Terraform"', () => {
+  it.each([
+    ['a failed build', { isConfigBroken: true }],
+    ['a refused apply', { answer: 'no' }],
+  ])('lets no command reach the earlier stage after %s', (_, settings) => {
+    const { status, stderr } = runAfterSnippet(
+      'npx --no-install lanekeeper jobs submit export a',
+      settings,
+    );
+
+    expect(stderr).toMatch(/^resources-unnamed: /m);
+    expect(status).toBe(2);
+  });
+
+  it('leaves only the variables of the stage that it has deployed', () => {
+    const { stdout } = runAfterSnippet('env', {});
+
+    expect(stdout.match(/^LANEKEEPER_.*/gm)).toEqual(['LANEKEEPER_BUCKET=shop-prod']);
+  });
+});
