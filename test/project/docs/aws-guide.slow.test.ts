@@ -1,5 +1,5 @@
 import * as cdk from 'aws-cdk-lib';
-import { describe, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type Config, type Consumer, type Job, minutes, type Queue } from '../../../lib/index.ts';
 import {
   createApp,
@@ -23,6 +23,7 @@ function synthesizeExample(
     packages: {
       app: createApp(),
       'aws-cdk-lib': cdk,
+      'aws-cdk-lib/aws-lambda': cdk.aws_lambda,
       'aws-cdk-lib/aws-lambda-nodejs': cdk.aws_lambda_nodejs,
       'aws-cdk-lib/aws-sns-subscriptions': cdk.aws_sns_subscriptions,
       'lanekeeper/infra': withConfig(config),
@@ -67,6 +68,18 @@ describe('"Run it on AWS"', () => {
     const template = synthesizeExample('job-stack.ts');
 
     template.hasResourceProperties('AWS::SQS::Queue', { VisibilityTimeout: 12 * 60 });
+  });
+
+  it('gives the API Node.js 24, 512 MB and 29 seconds, in an app without feature flags', () => {
+    const template = synthesizeExample('job-stack.ts');
+
+    const functions = Object.entries(template.findResources('AWS::Lambda::Function'));
+    const [, api] = functions.find(([id]) => id.startsWith('Api')) ?? [];
+    expect(api?.['Properties']).toMatchObject({
+      Runtime: 'nodejs24.x',
+      MemorySize: 512,
+      Timeout: 29,
+    });
   });
 });
 
