@@ -40,7 +40,10 @@ export interface Projection<in Event> {
 export interface ProjectionSettings<S, Change, Target extends TableReference = TableReference> {
   /** The events that `change` receives: a job, a list of jobs, or a schema for each event type. */
   readonly events: S;
-  /** 1 to 128 letters, digits, dots, dashes or underscores. */
+  /**
+   * 1 to 128 letters, digits, dots, dashes or underscores. Delta projections of one table need different names, even in
+   * two consumers, or only one of them counts an event that both get.
+   */
   readonly name: string;
   /** One of your tables, for the projection's rows. Its definition gives the keys of `change` their type. */
   readonly table: Target;
