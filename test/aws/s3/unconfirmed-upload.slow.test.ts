@@ -1,5 +1,8 @@
+import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
 import { onAws } from '../../../lib/aws/index.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
 import { countJob, submitCommands } from '../../support/count-job.ts';
@@ -35,7 +38,7 @@ describe('an upload whose answer has the status 200, but no ETag', () => {
   it.each([
     ['a small file gets a web page', 1, webPage],
     ['a large file gets a web page', multipartSize, webPage],
-    ['a large file gets an error', multipartSize, errorWithLineBreak],
+    ['a large file gets an error in the body', multipartSize, errorWithLineBreak],
   ])('lets the job run again, and leaves no parts, if %s', async (_, size, body) => {
     await using s3 = await startS3(body);
     const backend = createTestBackend();
@@ -54,5 +57,35 @@ describe('an upload whose answer has the status 200, but no ETag', () => {
       failure: { code: 'upload-unconfirmed' },
     });
     expect(s3.countOpenUploads()).toBe(0);
+  });
+});
+
+describe('a large input whose upload gets the status 200, but no ETag', () => {
+  const job = defineJob({ name: 'import', input: z.string(), async run() {} });
+  const input = 'a'.repeat(300_000);
+
+  function submit(endpoint: string) {
+    const { bucket } = onAws({ endpoint, bucket: 'files' });
+    return createJobs({ ...createTestBackend(), bucket }).submit(job, { key: 'a', input });
+  }
+
+  it('is refused if a proxy answers every request with a web page', async () => {
+    await using proxy = await startStubEndpoint(() => ({ body: webPage }));
+
+    await expect(submit(proxy.url)).rejects.toMatchObject({ code: 'input-unconfirmed' });
+  });
+
+  it('is accepted if S3 has it', async () => {
+    const json = JSON.stringify(input);
+    const headers = {
+      'content-length': String(json.length),
+      'x-amz-checksum-sha256': createHash('sha256').update(json).digest('base64'),
+      'x-amz-meta-attempt': 'submit',
+    };
+    await using s3 = await startStubEndpoint((_, { method }) =>
+      method === 'HEAD' ? { headers, body: '' } : { body: '' },
+    );
+
+    await expect(submit(s3.url)).resolves.toMatchObject({ status: 'queued' });
   });
 });
