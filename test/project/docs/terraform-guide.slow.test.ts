@@ -19,7 +19,10 @@ const programs = `
   }`;
 
 /** Runs the snippet and then a command, in a shell that still has the variables of staging. */
-function runAfterSnippet(command: string, { answer = 'yes', isConfigBroken = false }) {
+function runAfterSnippet(
+  command: string,
+  { answer = 'yes', isConfigBroken = false, variables = {} },
+) {
   const cwd = copySample();
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   if (isConfigBroken) writeFileSync(join(cwd, 'lanekeeper.config.ts'), 'throw new Error("no");');
@@ -31,6 +34,7 @@ function runAfterSnippet(command: string, { answer = 'yes', isConfigBroken = fal
     LANEKEEPER_TABLES: '{"jobs":"shop-staging-jobs"}',
     LANEKEEPER_BUCKET: 'shop-staging',
     LANEKEEPER_TARGETS: '{}',
+    ...variables,
   };
   return spawnSync('sh', ['-c', `${programs}\n${snippet}${command}`], {
     cwd,
@@ -53,8 +57,10 @@ describe('the snippet for stages in "Deploy with Terraform"', () => {
     expect(status).toBe(2);
   });
 
-  it('leaves only the variables of the stage that it has deployed', () => {
-    const { stdout } = runAfterSnippet('env', {});
+  it('leaves only the variables of the stage that it has deployed, and none of dev', () => {
+    const variables = { LANEKEEPER_DEV: unreachableEndpoint };
+
+    const { stdout } = runAfterSnippet('env', { variables });
 
     expect(stdout.match(/^LANEKEEPER_.*/gm)).toEqual(['LANEKEEPER_BUCKET=shop-prod']);
   });
