@@ -71,10 +71,12 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
 export function announceDeployment({ ask, env, log }: Shell, options: DeploymentOptions): void {
   const { dev, tables, bucket, targets } = environmentVariables;
   const usesDev = env[dev] && (options.endpoint ?? options.region) === undefined;
-  if (ask === undefined || options.stack !== undefined || usesDev) return;
+  const isTerminal = ask !== undefined;
+  if (!isTerminal || options.stack !== undefined || usesDev) return;
   const readFirst = (name: string) => Object.values(toFields(tryParseJson(env[name] ?? '')))[0];
   const resource = env[bucket] || readFirst(tables) || readFirst(targets);
-  if (resource) log(`using the deployment of ${resource}, from the LANEKEEPER_* variables`);
+  if (typeof resource === 'string')
+    log(`using the deployment with ${resource}, from the LANEKEEPER_* variables`);
 }
 
 /** Returns a source that shows the number of rows that it has read as progress. */

@@ -25,7 +25,7 @@ const LANEKEEPER_DEV = `${unreachableEndpoint}/${'a'.repeat(22)}/`;
 const erase = ['jobs', 'erase', 'invoice', 'inv-7', '--reason', 'request 512'];
 
 const formatLine = (name: string) =>
-  `using the deployment of ${name}, from the LANEKEEPER_* variables`;
+  `using the deployment with ${name}, from the LANEKEEPER_* variables`;
 
 describe('a command whose deployment comes from the variables', () => {
   it.each([
@@ -56,7 +56,7 @@ describe('a command whose deployment comes from the variables', () => {
     expect(stdout + stderr).toContain('ECONNREFUSED');
   });
 
-  it('names it if --region overrules the variable of dev', async () => {
+  it('names it if --region overrules LANEKEEPER_DEV', async () => {
     const env = { ...production, LANEKEEPER_DEV };
 
     const { stderr } = await runCli([...erase, '--region', 'us-east-1'], { ...terminal, env });
@@ -64,7 +64,7 @@ describe('a command whose deployment comes from the variables', () => {
     expect(splitLines(stderr)[0]).toBe(formatLine('shop-prod-results'));
   });
 
-  it('prints only that line more than in a script, where it names nothing', async () => {
+  it('adds one line in a terminal, and none in a script', async () => {
     const { settings } = await createTestResources();
     const env = deploymentEnv(settings);
 
@@ -77,7 +77,7 @@ describe('a command whose deployment comes from the variables', () => {
   });
 });
 
-describe('a command in a terminal names no variables', () => {
+describe('a command in a terminal names no deployment', () => {
   it('with --stack', async () => {
     const { stderr } = await runCli([...erase, '--stack', 'shop'], {
       ...terminal,
@@ -87,7 +87,7 @@ describe('a command in a terminal names no variables', () => {
     expect(splitLines(stderr)).toEqual([expect.stringMatching(/^stack-missing: /)]);
   });
 
-  it('if the shell has loaded those of dev', async () => {
+  it('if the shell has the variables of dev', async () => {
     const { stderr } = await runCli(erase, { ...terminal, env: { ...production, LANEKEEPER_DEV } });
 
     expect(splitLines(stderr)).toEqual([expect.stringMatching(/^dev-unreachable: /)]);
