@@ -42,7 +42,7 @@ export interface ProjectionSettings<S, Change, Target extends TableReference = T
   readonly events: S;
   /**
    * 1 to 128 letters, digits, dots, dashes or underscores. Delta projections of one table need different names, even in
-   * two consumers, or only one of them counts an event that both get.
+   * two consumers: with one name, only one of them counts an event that both get.
    */
   readonly name: string;
   /** One of your tables, for the projection's rows. Its definition gives the keys of `change` their type. */

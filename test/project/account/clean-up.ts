@@ -36,7 +36,7 @@ interface Leftover {
 interface CleanUpResult {
   /** A line for each thing that may be left. */
   readonly left: readonly string[];
-  /** Has CloudFormation's reason if the stack's first deletion has failed, even if the second has succeeded. */
+  /** CloudFormation's reason if the stack's first deletion failed, even if the second succeeded. */
   readonly errors: readonly string[];
 }
 

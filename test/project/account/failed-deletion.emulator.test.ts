@@ -37,7 +37,7 @@ async function runUntilDeleted(endpoint: string) {
 }
 
 describe('a stack that npm run test:aws can’t delete at the first try', () => {
-  it('is an error of the run, with CloudFormation’s reason, but is not left', async () => {
+  it('is an error of the run, with CloudFormation’s reason, but no leftover', async () => {
     await using account = await startAccount(1);
 
     const { stdout, report } = await runUntilDeleted(account.url);
@@ -61,7 +61,7 @@ describe('a stack that npm run test:aws can’t delete at the first try', () => 
   it.each([
     [1, 0],
     [2, 1],
-  ])('lets "clean", after %d failed deletions, exit with %d', async (failures, code) => {
+  ])('after %d failed deletions, "clean" exits with %d', async (failures, code) => {
     await using account = await startAccount(failures);
     const args = ['clean', 'lanekeeper-test-0a1b2c'];
 
