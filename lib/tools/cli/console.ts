@@ -12,7 +12,7 @@ import { defineCommand, type OptionValues, parseInteger, type Shell } from './co
 import { connect, locateDeployment } from './deployment.ts';
 import { addChecks } from './jobs/submit.ts';
 import { findRunningDev } from './project/dev-files.ts';
-import { connectToDev } from './project/dev-source.ts';
+import { connectToDev, overrulesDev } from './project/dev-source.ts';
 
 const consoleOptions = {
   stack: { type: 'string', value: 'NAME', help: 'show this CloudFormation stack' },
@@ -40,7 +40,7 @@ For a deployment, it uses your schemas and your postgres only with --config.`,
 /** `lanekeeper dev` serves a console itself, at the URL of its services. */
 async function findDevConsole(shell: Shell, options: ConsoleOptions) {
   const { env, cwd } = shell;
-  if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return undefined;
+  if (overrulesDev(options)) return undefined;
   const url = env[environmentVariables.dev];
   if (!url) return env[environmentVariables.tables] ? undefined : findRunningDev(cwd)?.url;
   // The variable outlives `dev`, so check that it answers.

@@ -14,7 +14,7 @@ import { MeteredStore } from '../operations/metered-store.ts';
 import type { Source } from '../operations/source.ts';
 import { explainMissingClients } from '../optional-clients.ts';
 import { jsonOption, type OptionValues, type Shell } from './command.ts';
-import { connectToDev, selectDev } from './project/dev-source.ts';
+import { connectToDev, overrulesDev, selectDev } from './project/dev-source.ts';
 
 /** Every command that works on a deployment has these options. */
 export const deploymentOptions = {
@@ -70,7 +70,7 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
  */
 export function announceDeployment({ ask, env, log }: Shell, options: DeploymentOptions): void {
   const { dev, tables, bucket, targets } = environmentVariables;
-  const usesDev = env[dev] && (options.endpoint ?? options.region) === undefined;
+  const usesDev = env[dev] && !overrulesDev(options);
   const isTerminal = ask !== undefined;
   if (!isTerminal || options.stack !== undefined || usesDev) return;
   const readFirst = (name: string) => Object.values(toFields(tryParseJson(env[name] ?? '')))[0];

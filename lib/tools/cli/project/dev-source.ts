@@ -16,10 +16,15 @@ type DeploymentOptions = Partial<Record<'stack' | 'endpoint' | 'region', string 
  */
 export function selectDev({ env, cwd }: Shell, options: DeploymentOptions): string | undefined {
   const { dev, tables, bucket, targets } = environmentVariables;
-  if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return undefined;
+  if (overrulesDev(options)) return undefined;
   if (![dev, tables, bucket, targets].some((name) => env[name]))
     Object.assign(env, findRunningDev(cwd)?.variables);
   return env[dev] || undefined;
+}
+
+/** Each of these options selects a deployment, even if `dev` runs or the shell has its variables. */
+export function overrulesDev({ stack, endpoint, region }: DeploymentOptions): boolean {
+  return (stack ?? endpoint ?? region) !== undefined;
 }
 
 /** @throws Failure `setting-malformed`, `dev-unreachable` or `dev-refused` */
