@@ -65,7 +65,9 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
 }
 
 /**
- * In a terminal, says which deployment the variables select, because a shell may still have those of another stage.
+ * Somebody deploys production, and later means staging, but the shell still has the variables of production. So in a
+ * terminal, this says which deployment the variables select.
+ *
  * Call it before `selectDev`, which copies the variables of `dev` into the environment.
  */
 export function announceDeployment({ ask, env, log }: Shell, options: DeploymentOptions): void {

@@ -55,7 +55,7 @@ export async function cleanUp(clients: Clients, name: string): Promise<CleanUpRe
   ]);
   // A bucket that isn't empty stops the deletion of its stack, but it is gone now.
   const secondTry = firstTry.length === 0 ? [] : await removeAll([stack]);
-  // The command `cdk destroy` has no second try, so a user would be left with this failure.
+  // We have emptied the bucket and tried again. A user's `cdk destroy` stops at the first failure, so we report that.
   const errors = firstTry
     .filter((line) => line.includes('DELETE_FAILED'))
     .map((line) => `The first deletion failed: ${line}`);
