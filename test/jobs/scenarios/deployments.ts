@@ -1,4 +1,4 @@
-import type { Backend, Job } from '../../../lib/index.ts';
+import type { Backend, Consumer, Job } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/definition/deployed-jobs.ts';
 import type { LocalEnvironment } from '../../../lib/local/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
@@ -6,13 +6,7 @@ import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 /** Wraps a job so that a test can deploy another definition of it, while its jobs go on. */
 export function createDeployable<J extends Job>(first: J) {
   let current: Job = first;
-  const job: J = {
-    ...first,
-    '~createHandler':
-      (backend: Backend): ReturnType<typeof createHandlerOn> =>
-      (event, context) =>
-        createHandlerOn(current, backend)(event, context),
-  };
+  const job = makeReplaceable(first, () => current);
   /** The next invocation of the job's function runs the new definition. */
   function deployWorker(next: Job): void {
     current = next;
@@ -26,4 +20,18 @@ export function createDeployable<J extends Job>(first: J) {
     await deployBuiltIns(local, next);
   }
   return { job, deploy, deployWorker, deployBuiltIns };
+}
+
+/** Returns a definition with the settings of `first`, whose every invocation runs the code of the current one. */
+export function makeReplaceable<Definition extends Job | Consumer>(
+  first: Definition,
+  getCurrent: () => Job | Consumer,
+): Definition {
+  return {
+    ...first,
+    '~createHandler':
+      (backend: Backend): ReturnType<typeof createHandlerOn> =>
+      (event, context) =>
+        createHandlerOn(getCurrent(), backend)(event, context),
+  };
 }

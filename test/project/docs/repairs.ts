@@ -1,0 +1,90 @@
+// What the tests of the pages for operators share: a deployment in memory, and the guides' purchase with its partner.
+
+import { setImmediate } from 'node:timers/promises';
+import { onTestFinished, vi } from 'vitest';
+import { milliseconds } from '../../../lib/core/time.ts';
+import type { Consumer, Job } from '../../../lib/index.ts';
+import { makeReplaceable } from '../../jobs/scenarios/deployments.ts';
+import { createCli } from '../../support/cli.ts';
+import { startLocalSource } from '../../support/local-source.ts';
+import { loadExample } from './examples.ts';
+
+export type Shop = ReturnType<typeof startShop>;
+
+/** Starts a deployment that lasts for one test. */
+export function startShop(jobs: readonly Job[], consumers: readonly Consumer[] = []) {
+  const deployed = new Map<string, Job | Consumer>();
+  const wrap = <Definition extends Job | Consumer>(first: Definition) =>
+    makeReplaceable(first, () => deployed.get(first.name) ?? first);
+  const { local, parts, source } = startLocalSource({
+    jobs: jobs.map(wrap),
+    consumers: consumers.map(wrap),
+  });
+  onTestFinished(() => local[Symbol.asyncDispose]());
+
+  /** Replaces the code of the job or consumer with this name, from its next invocation on. */
+  function deploy(definition: Job | Consumer): void {
+    deployed.set(definition.name, definition);
+  }
+
+  /** Runs a command, and returns its output or throws its error. The clock moves meanwhile, since some commands wait. */
+  async function lanekeeper(line: string): Promise<string> {
+    const command = createCli(source)(line);
+    while (!(await Promise.race([command, setImmediate()])))
+      await local.clock.advance(milliseconds(1));
+    const { code, stdout, stderr } = await command;
+    if (code !== 0) throw new Error(`lanekeeper ${line}\n${stdout}${stderr}`);
+    return stdout;
+  }
+
+  return { local, parts, deploy, lanekeeper };
+}
+
+export const order = { customerId: 'ada', cents: 100 };
+
+export const loadPurchase = (edit = (code: string) => code): Job =>
+  loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit }).purchase;
+
+/** Starts the purchase of "Charge once" beside the consumer `clean-up`. */
+export function startPurchases(purchase = loadPurchase(), otherJobs: readonly Job[] = []) {
+  const { cleanUp } = loadExample<{ cleanUp: Consumer }>('clean-up.ts');
+  return { ...startShop([purchase, ...otherJobs], [cleanUp]), purchase, partner: startPartner() };
+}
+
+/** Answers `fetch` during one test, and acts once for each idempotency key. It ships even an order that was refunded. */
+function startPartner() {
+  const records = new Map<string | null, { id: string; path: string; paymentId: unknown }>();
+  const list = (path: string) => [...records.values()].filter((record) => record.path === path);
+  /** By path, the status with which the partner refuses a request. */
+  const refusals = new Map<string, number>();
+  /** The paths at which the partner does the work, but answers with a 504. */
+  const lostAnswers = new Set<string>();
+
+  const fetch = vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, init) => {
+    const path = new URL(String(url)).pathname.slice(1);
+    const refusal = refusals.get(path);
+    if (refusal !== undefined) return new Response('', { status: refusal });
+
+    const key = new Headers(init?.headers).get('idempotency-key');
+    const { paymentId } = JSON.parse(String(init?.body));
+    const record = records.get(key) ?? { id: `id-${records.size}`, path, paymentId };
+    records.set(key, record);
+    if (lostAnswers.has(path)) return new Response('', { status: 504 });
+    const hasShipped = list('shipments').some((shipment) => shipment.paymentId === paymentId);
+    return Response.json({ id: record.id, status: hasShipped ? 'shipped' : 'cancelled' });
+  });
+  onTestFinished(() => fetch.mockRestore());
+
+  return {
+    refusals,
+    lostAnswers,
+    list,
+    refundByHand() {
+      records.set('by-hand', { id: 'by-hand', path: 'refunds', paymentId: undefined });
+    },
+    count: () => ({
+      paid: list('charges').length - list('refunds').length,
+      shipped: list('shipments').length,
+    }),
+  };
+}
