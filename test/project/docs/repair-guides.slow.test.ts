@@ -1,17 +1,19 @@
-import { describe, expect, it } from 'vitest';
+// Most stories run with a page's advice, and with the shortcuts that show why the advice is needed.
+
+import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import {
-  type Backend,
+  type Attempt,
+  days,
   defineConsumer,
   defineJob,
   deltaProjection,
   hours,
+  type Job,
   minutes,
+  seconds,
 } from '../../../lib/index.ts';
-import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
-import { startLocal } from '../../../lib/local/index.ts';
-import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
-import { startLocalSource } from '../../support/local-source.ts';
+import { loadPurchase, order, startPurchases, startShop } from './repairs.ts';
 
 describe('"Deploy a change"', () => {
   it('repairs a forgotten codeVersion in two deployments, and repeats no step', async () => {
@@ -30,16 +32,11 @@ describe('"Deploy a change"', () => {
           await step('ship');
         },
       });
-    let deployed = definePurchase(1, 2);
-    const purchase = {
-      ...deployed,
-      '~createHandler': (backend: Backend) => (event: never, context: never) =>
-        createHandlerOn(deployed, backend)(event, context),
-    };
-    await using local = await startLocal({ jobs: [purchase] });
+    const purchase = definePurchase(1, 2);
+    const { local, deploy } = startShop([purchase]);
     await local.jobs.submit(purchase, { key: 'old', input: null });
     await local.clock.advance(minutes(20));
-    deployed = definePurchase(1, 1);
+    deploy(definePurchase(1, 1));
     await local.jobs.submit(purchase, { key: 'new', input: null });
     await local.clock.advance(minutes(20));
 
@@ -50,88 +47,252 @@ describe('"Deploy a change"', () => {
       expect(await local.jobs.get(purchase, key)).toMatchObject({
         failure: { code: 'steps-changed' },
       });
-      deployed = definePurchase(2, checksFrom);
+      deploy(definePurchase(2, checksFrom));
       await local.jobs.retry(purchase, key);
       await local.clock.advance(hours(1));
     }
 
     expect(steps).toEqual(['charge old', 'check new', 'charge new', 'ship old', 'ship new']);
   });
-});
-
-describe('"Restore from a backup"', () => {
-  const payout = defineJob({
-    name: 'payout',
-    input: z.null(),
-    run: (job) => job.sleep('hold', minutes(20)),
-  });
-  const totalKey = { pk: 'all', sk: 'total' };
-  const total = deltaProjection({
-    name: 'total',
-    events: payout,
-    table: 'sellers',
-    change: ({ type }) =>
-      type === 'payout.succeeded'
-        ? { kind: 'add', key: totalKey, add: { paid: 1 } }
-        : { kind: 'skip' },
-  });
-  const overview = defineConsumer({ name: 'overview', events: payout, projections: [total] });
 
   it.each([
-    [
-      'all tables',
-      ['messages', 'sellers'],
-      { since: '2026-01-01T00:05:00Z' },
-      { for: ['overview'] },
-      2,
-    ],
-    [
-      'one job',
-      [],
-      { name: 'payout', since: '2026-01-01T01:00:00Z' },
-      { for: ['ledger'], as: 'restore' },
-      1,
-    ],
-  ])(
-    'lets a consumer hear once of each success after a restore of %s',
-    async (_, tables, events, replay, paid) => {
-      const heard: string[] = [];
-      const ledger = defineConsumer({
-        name: 'ledger',
-        events: payout,
-        handle: async ({ job, type }) => void heard.push(`${job.key} ${type}`),
+    ['charges the orders anew that a consumer refunds during that repair', { from: 'charge' }, 2],
+    ['against the advice: ships refunded orders unpaid after plain retries', {}, 0],
+  ])('%s', async (_, options, paid) => {
+    const release = ({ codeVersion, checksFrom }: { codeVersion: number; checksFrom: number }) =>
+      loadPurchase((code) =>
+        code
+          .replace("name: 'purchase',", `$& codeVersion: ${codeVersion},`)
+          .replace(
+            'const payment',
+            `if (job.codeVersion >= ${checksFrom}) await job.step('check', () => {}); $&`,
+          )
+          .replace('try {', `await job.sleep('cool-off', ${minutes(30)}); $&`),
+      );
+    const { local, deploy, partner, purchase } = startPurchases(
+      release({ codeVersion: 1, checksFrom: 2 }),
+    );
+    await local.jobs.submit(purchase, { key: 'old', input: order });
+    await local.clock.advance(minutes(20));
+    deploy(release({ codeVersion: 1, checksFrom: 1 }));
+    await local.jobs.submit(purchase, { key: 'new', input: order });
+    await local.clock.advance(minutes(20));
+
+    deploy(release({ codeVersion: 2, checksFrom: 2 }));
+    await local.jobs.retry(purchase, 'old', options);
+    await local.clock.advance(hours(1));
+    deploy(release({ codeVersion: 2, checksFrom: 1 }));
+    await local.jobs.retry(purchase, 'new', options);
+    await local.clock.advance(hours(1));
+
+    expect(partner.count()).toEqual({ paid, shipped: 2 });
+  });
+});
+
+describe('"Deploy a change", if version 2 must be undone', () => {
+  const healthySteps = ['charge', 'pack', 'ship'];
+
+  /** Deploys a repair while a job of version 2 waits in `pack`. Later, it submits a new job. */
+  async function repair(
+    faultySteps: string[],
+    fix: { codeVersion: number; stepsOfVersion2: string[] },
+  ) {
+    const ran: string[] = [];
+    const runStep = (job: Attempt<null>, name: string) =>
+      name === 'pack'
+        ? job.sleep(name, minutes(30))
+        : job.step(name, () => void ran.push(`${name} ${job.key}`));
+    const release = (codeVersion: number, steps: string[]) =>
+      defineJob({
+        name: 'purchase',
+        input: z.null(),
+        codeVersion,
+        async run(job) {
+          for (const name of job.codeVersion === 2 ? steps : healthySteps) await runStep(job, name);
+        },
       });
-      const started = startLocalSource({ jobs: [payout], consumers: [ledger, overview] });
-      await using local = started.local;
-      const { store } = started.parts;
-      const copyRows = (table: string) =>
-        store.rawRows(table).map(({ pk, sk, ...fields }) => ({
-          table,
-          key: { pk: String(pk), sk: String(sk) },
-          when: [],
-          fields,
-        }));
-      await local.jobs.submit(payout, { key: 'old', input: null });
-      await local.clock.advance(minutes(5));
-      const backup = ['jobs', ...tables].flatMap(copyRows);
-      await local.jobs.cancel(payout, 'old');
-      await local.jobs.submit(payout, { key: 'new', input: null });
-      await local.clock.advance(hours(1));
+    const purchase = release(2, faultySteps);
+    const { local, deploy } = startShop([purchase]);
+    await local.jobs.submit(purchase, { key: 'old', input: null });
+    await local.clock.advance(minutes(5));
 
-      for (const row of tables.flatMap(copyRows)) await store.commit([{ ...row, kind: 'delete' }]);
-      for (const row of backup) await store.commit([{ ...row, kind: 'put' }]);
-      await local.clock.advance(hours(1));
-      await Promise.all([
-        replayEvents(local.backend, events, replay),
-        local.clock.advance(hours(1)),
-      ]);
+    deploy(release(fix.codeVersion, fix.stepsOfVersion2));
+    await local.clock.advance(hours(1));
+    await local.jobs.submit(purchase, { key: 'new', input: null });
+    await local.clock.advance(hours(1));
+    return { oldJob: await local.jobs.get(purchase, 'old'), ran };
+  }
 
-      expect(heard).toEqual([
-        'old payout.cancelled',
-        'new payout.succeeded',
-        'old payout.succeeded',
-      ]);
-      expect(local.row('sellers', totalKey)).toMatchObject({ paid });
+  describe.each([
+    {
+      change: 'added',
+      faulty: ['check', 'charge', 'pack', 'ship'],
+      repaired: ['check', 'charge', 'pack', 'ship'],
+      expected: ['check old', 'charge old', 'ship old'],
     },
-  );
+    {
+      change: 'renamed',
+      faulty: ['pay', 'pack', 'ship'],
+      repaired: ['pay', 'pack', 'ship'],
+      expected: ['pay old', 'ship old'],
+    },
+    {
+      change: 'dropped',
+      faulty: ['pack', 'ship'],
+      repaired: ['pack', 'charge', 'ship'],
+      expected: ['charge old', 'ship old'],
+    },
+  ])('and has $change a step', ({ faulty, repaired, expected }) => {
+    it('lets its jobs finish under version 3, and gives new jobs the healthy steps', async () => {
+      const { oldJob, ran } = await repair(faulty, { codeVersion: 3, stepsOfVersion2: repaired });
+
+      expect(oldJob).toMatchObject({ status: 'succeeded' });
+      expect(ran).toEqual([...expected, 'charge new', 'ship new']);
+    });
+
+    it('against the advice: fails its jobs if the code is merely reverted', async () => {
+      const { oldJob } = await repair(faulty, { codeVersion: 2, stepsOfVersion2: healthySteps });
+
+      expect(oldJob).toMatchObject({ failure: { code: 'steps-changed' } });
+    });
+  });
+});
+
+describe('"Deploy a change", if the job invoice is renamed to bill', () => {
+  const input = z.null();
+  const key = () => 'ada';
+
+  describe.each([
+    ['group', (name: string) => ({ group: { name, key } })],
+    ['limit', (name: string) => ({ limit: { name, concurrency: 1 } })],
+  ])('and has a %s', (_, createSettings) => {
+    it.each([
+      ['lets a new job wait for an old one under the old name', 'invoice', ['old', 'new']],
+      ['against the advice: lets a new job overtake under the new name', 'bill', ['new', 'old']],
+    ])('%s', async (_, name, expected) => {
+      const finished: string[] = [];
+      async function run(job: Attempt<null>) {
+        if (job.key === 'old') await local.clock.sleep(seconds(30));
+        finished.push(job.key);
+      }
+      const invoice = defineJob({ name: 'invoice', input, run, ...createSettings('invoice') });
+      const bill = defineJob({ name: 'bill', input, run, ...createSettings(name) });
+      const { local } = startShop([invoice, bill]);
+      await local.jobs.submit(invoice, { key: 'old', input: null });
+      await local.clock.advance(seconds(5));
+
+      await local.jobs.submit(bill, { key: 'new', input: null });
+      await local.clock.advance(hours(1));
+
+      expect(finished).toEqual(expected);
+    });
+  });
+
+  it.each([
+    ['mails for all jobs if the consumer handles both', ['invoice', 'bill'], ['old', 'new']],
+    [
+      'against the advice: misses a mail if the consumer handles only the new job',
+      ['bill'],
+      ['new'],
+    ],
+  ])('%s', async (_, handled, expected) => {
+    const mails: string[] = [];
+    const run = (job: Attempt<null>) => job.sleep('hold', minutes(30));
+    const invoice = defineJob({ name: 'invoice', input, run });
+    const bill = defineJob({ name: 'bill', input, run });
+    const defineMailer = (events: readonly Job[]) =>
+      defineConsumer({
+        name: 'mailer',
+        events,
+        handle: async ({ job }) => void mails.push(job.key),
+      });
+    const { local, deploy } = startShop([invoice, bill], [defineMailer([invoice])]);
+    await local.jobs.submit(invoice, { key: 'old', input: null });
+    await local.clock.advance(minutes(5));
+
+    deploy(defineMailer([invoice, bill].filter(({ name }) => handled.includes(name))));
+    await local.jobs.submit(bill, { key: 'new', input: null });
+    await local.clock.advance(hours(1));
+
+    expect(mails).toEqual(expected);
+  });
+
+  const schedules = { nightly: { cron: '30 2 * * *', input: null } };
+
+  it.each([
+    ['runs a schedule once if the old job has lost it', {}, 1],
+    ['against the advice: runs a schedule twice if both jobs have it', { schedules }, 2],
+  ])('%s', async (_, oldSettings, times) => {
+    const run = vi.fn(async () => {});
+    const { local } = startShop([
+      defineJob({ name: 'invoice', input, run, ...oldSettings }),
+      defineJob({ name: 'bill', input, run, schedules }),
+    ]);
+
+    await local.clock.advance(days(1));
+
+    expect(run).toHaveBeenCalledTimes(times);
+  });
+});
+
+describe('"Process old events", if a total must count 2 for each job instead of 1', () => {
+  const invoice = defineJob({
+    name: 'invoice',
+    input: z.null(),
+    group: () => 'ada',
+    retention: days(2),
+    run: (job) => job.sleep('hold', minutes(10)),
+  });
+  const key = { pk: 'ada', sk: 'total' };
+  const defineOverview = (tables: readonly string[], cents: number) =>
+    defineConsumer({
+      name: 'overview',
+      events: invoice,
+      projections: tables.map((table) =>
+        deltaProjection({
+          name: table,
+          events: invoice,
+          table,
+          change: () => ({ kind: 'add', key, add: { cents } }),
+        }),
+      ),
+    });
+
+  /** Three jobs are deleted after their retention, two more have succeeded, and the sixth is under way. */
+  async function startSixJobs() {
+    // In memory, the tables are created only at the start.
+    const shop = startShop([invoice], [defineOverview(['totals', 'empty'], 1)]);
+    shop.deploy(defineOverview(['totals'], 1));
+    for (const key of 'abc') await shop.local.jobs.submit(invoice, { key, input: null });
+    await shop.local.clock.advance(days(6));
+    for (const key of 'def') await shop.local.jobs.submit(invoice, { key, input: null });
+    await shop.local.clock.advance(minutes(25));
+    return shop;
+  }
+
+  it('counts all jobs if the row is corrected while the consumer is paused', async () => {
+    const { local, parts, deploy, lanekeeper } = await startSixJobs();
+
+    await lanekeeper('queues pause overview');
+    deploy(defineOverview(['totals'], 2));
+    await local.clock.advance(hours(1));
+    expect(local.row('totals', key)).toMatchObject({ cents: 5 });
+    await parts.store.commit([
+      { table: 'totals', key, when: [], kind: 'update', set: { cents: 10 } },
+    ]);
+    await lanekeeper('queues resume overview');
+    await local.clock.advance(days(3));
+
+    expect(local.row('totals', key)).toMatchObject({ cents: 12 });
+  });
+
+  it('against the advice: lacks the deleted jobs after a replay into an empty table', async () => {
+    const { local, deploy, lanekeeper } = await startSixJobs();
+
+    deploy(defineOverview(['empty'], 2));
+    await lanekeeper('outbox replay --since 2026-01-01T00:00Z --for overview');
+    await local.clock.advance(days(3));
+
+    expect(local.row('empty', key)).toMatchObject({ cents: 6 });
+  });
 });
