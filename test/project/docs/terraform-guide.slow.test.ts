@@ -2,11 +2,17 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createManifest } from '../../../lib/plan/manifest.ts';
+import { createPlan } from '../../../lib/plan/plan.ts';
+import { defineEmptyJob, toProject } from '../../infra/stacks.ts';
 import { compileCacheEnv, unreachableEndpoint } from '../../support/cli.ts';
 import { copySample } from '../terraform/project.ts';
 
 const guide = readFileSync('docs/guides/deploy-with-terraform.md', 'utf8');
 const [, snippet = ''] = /```sh\n(export STAGE=[^`]+)```/.exec(guide) ?? [];
+
+/** The module's output `cli_environment` has the variables of the manifest's `commandLine`. */
+const { commandLine } = createManifest(createPlan(toProject({ jobs: [defineEmptyJob('export')] })));
 
 /** Shell functions stand in for both programs. `npx --no-install lanekeeper` runs the sources. */
 const programs = `
@@ -31,9 +37,7 @@ function runAfterSnippet(
     PATH: process.env['PATH'],
     ANSWER: answer,
     AWS_ENDPOINT_URL: unreachableEndpoint,
-    LANEKEEPER_TABLES: '{"jobs":"shop-staging-jobs"}',
-    LANEKEEPER_BUCKET: 'shop-staging',
-    LANEKEEPER_TARGETS: '{}',
+    ...commandLine.environment,
     ...variables,
   };
   return spawnSync('sh', ['-c', `${programs}\n${snippet}${command}`], {
