@@ -6,7 +6,15 @@ import { assert, describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import type { Row } from '../../../lib/core/ports/store.ts';
 import { marshall, unmarshall } from '../../../lib/core/values/dynamodb-json.ts';
-import { days, defineConsumer, defineJob, hours, type Job, minutes } from '../../../lib/index.ts';
+import {
+  days,
+  defineConsumer,
+  defineJob,
+  deltaProjection,
+  hours,
+  type Job,
+  minutes,
+} from '../../../lib/index.ts';
 import { createJobId, isJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { findOrInstallProgram } from '../../../scripts/find-program.ts';
 import { loadPurchase, order, type Shop, startPurchases, startShop } from './repairs.ts';
@@ -14,6 +22,7 @@ import { loadPurchase, order, type Shop, startPurchases, startShop } from './rep
 const jq = findOrInstallProgram('jq', '1.8.2') ?? assert.fail('Install jq: https://jqlang.org');
 const guide = readFileSync('docs/guides/restore.md', 'utf8');
 const [, filter = ''] = /jq -s '(.*)' restored\.json present\.json/.exec(guide) ?? [];
+const totalKey = { pk: 'all', sk: 'total' };
 
 describe('"Restore from a backup"', () => {
   const damages = {
@@ -59,6 +68,7 @@ describe('"Restore from a backup"', () => {
         expect(steps.get(key)).toEqual(['write', 'render', 'send']);
       }
       expect(successes).toEqual(['healthy', 'later', 'damaged', 'next']);
+      expect(shop.local.row('totals', totalKey)).toMatchObject({ count: 4 });
     },
   );
 
@@ -68,8 +78,8 @@ describe('"Restore from a backup"', () => {
       input: z.null(),
       run: (job) => job.sleep('hold', minutes(20)),
     });
-    const { ledger, successes } = defineLedger(payout);
-    const shop = startShop([payout], [ledger]);
+    const { consumers, heard, successes } = defineConsumers(payout);
+    const shop = startShop([payout], consumers);
     const { jobs, clock } = shop.local;
     await jobs.submit(payout, { key: 'a', input: null });
     await clock.advance(minutes(5));
@@ -87,6 +97,9 @@ describe('"Restore from a backup"', () => {
     await clock.advance(hours(1));
 
     expect(successes).toEqual(['a']);
+    expect(heard).toEqual(['a payout.cancelled', 'a payout.succeeded']);
+    // The success has the id of the cancel, so the projection has skipped it. The page says to correct that by hand.
+    expect(shop.local.row('totals', totalKey)).toBeUndefined();
   });
 });
 
@@ -203,20 +216,33 @@ function startReports() {
       return job.complete({ file });
     },
   });
-  const { ledger, successes } = defineLedger(report);
-  return { shop: startShop([report, page], [ledger]), report, page, steps, successes };
+  const { consumers, successes } = defineConsumers(report);
+  return { shop: startShop([report, page], consumers), report, page, steps, successes };
 }
 
-function defineLedger(events: Job) {
+/** `ledger` lists the events that it hears, and `overview` counts the successes in the table `totals`. */
+function defineConsumers(events: Job) {
+  const heard: string[] = [];
   const successes: string[] = [];
   const ledger = defineConsumer({
     name: 'ledger',
     events,
     async handle({ type, job }) {
+      heard.push(`${job.key} ${type}`);
       if (type.endsWith('.succeeded')) successes.push(job.key);
     },
   });
-  return { ledger, successes };
+  const total = deltaProjection({
+    name: 'total',
+    events,
+    table: 'totals',
+    change: ({ type }) =>
+      type.endsWith('.succeeded')
+        ? { kind: 'add', key: totalKey, add: { count: 1 } }
+        : { kind: 'skip' },
+  });
+  const overview = defineConsumer({ name: 'overview', events, projections: [total] });
+  return { consumers: [ledger, overview], heard, successes };
 }
 
 /** Deletes a job's row, and the rows that list its children. */
