@@ -21,6 +21,7 @@ import {
   type Reply,
   repeat,
 } from './examples.ts';
+import { loadPurchase } from './repairs.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
 
@@ -91,7 +92,7 @@ describe('"Charge once, even after a crash"', () => {
   });
 
   it('never ships a refunded order, not even after a retry', async () => {
-    const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts');
+    const purchase = loadPurchase();
     const requests = fakePartner(200, 400, cancelled(), 503, 200);
     await using local = await startLocal({ jobs: [purchase] });
 
@@ -108,7 +109,7 @@ describe('"Charge once, even after a crash"', () => {
   it('reports a bug in the shipment as an unexpected failure, although it has refunded the order', async () => {
     const edit = (code: string) =>
       code.replace("post('shipments', order", "post('shipments', order.to.city");
-    const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
+    const purchase = loadPurchase(edit);
     const requests = fakePartner(200, cancelled(), 200);
     await using local = await startLocal({ jobs: [purchase] });
 
@@ -120,7 +121,7 @@ describe('"Charge once, even after a crash"', () => {
   });
 
   it.each([408, 409, 425])('waits for a slow shipment whose repeats get %i', async (status) => {
-    const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts');
+    const purchase = loadPurchase();
     const timeout = new DOMException('no answer in time', 'TimeoutError');
     const requests = fakePartner(200, timeout, ...repeat(status, 10), 200);
     await using local = await startLocal({ jobs: [purchase] });
@@ -150,7 +151,7 @@ describe('"Charge once, even after a crash"', () => {
     ])('follows a warehouse that says "%s"', async (status, outcome, paths) => {
       // The request's own timeout would run in real time.
       const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
-      const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
+      const purchase = loadPurchase(edit);
       const requests = fakePartner(200, ...replies, Response.json({ id: 'a', status }), 200);
       await using local = await startLocal({ jobs: [purchase] });
       current = local;
@@ -161,7 +162,7 @@ describe('"Charge once, even after a crash"', () => {
   });
 
   it('refunds nothing until the warehouse has confirmed the cancellation', async () => {
-    const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts');
+    const purchase = loadPurchase();
     const requests = fakePartner(200, ...repeat(500, 6), 404, cancelled(), 200);
     await using local = await startLocal({ jobs: [purchase] });
 
@@ -175,7 +176,7 @@ describe('"Charge once, even after a crash"', () => {
 
 describe('"Clean up however the job ends"', () => {
   async function startShop(edit = (code: string) => code) {
-    const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
+    const purchase = loadPurchase(edit);
     const { cleanUp } = loadExample<{ cleanUp: Consumer }>('clean-up.ts');
     const local = await startLocal({
       jobs: [purchase],
