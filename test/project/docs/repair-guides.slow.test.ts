@@ -260,7 +260,8 @@ describe('"Process old events", if a total must count 2 for each job instead of 
 
   /** Three jobs are deleted after their retention, two more have succeeded, and the sixth is under way. */
   async function startSixJobs() {
-    // In memory, the tables are created only at the start.
+    // One test later replays into the table `empty`, but a deployment in memory creates no table. So we start with
+    // both tables, and stop writing to `empty` before the first job.
     const shop = startShop([invoice], [defineOverview(['totals', 'empty'], 1)]);
     shop.deploy(defineOverview(['totals'], 1));
     for (const key of 'abc') await shop.local.jobs.submit(invoice, { key, input: null });

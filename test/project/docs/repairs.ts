@@ -27,9 +27,10 @@ export function startShop(jobs: readonly Job[], consumers: readonly Consumer[] =
     deployed.set(definition.name, definition);
   }
 
-  /** Runs a command, and returns its output or throws its error. The clock moves meanwhile, since some commands wait. */
+  /** Runs a command, and returns its output or throws its error. */
   async function lanekeeper(line: string): Promise<string> {
     const command = createCli(source)(line);
+    // `dead-letters redrive` sleeps on the manual clock, and would never return. So we move that clock meanwhile.
     while (!(await Promise.race([command, setImmediate()])))
       await local.clock.advance(milliseconds(1));
     const { code, stdout, stderr } = await command;

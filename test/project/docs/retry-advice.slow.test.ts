@@ -256,7 +256,8 @@ describe('"Before you retry", if a saved step has used a wrong value', () => {
       run: ({ input }) => Promise.reject(new TypeError(input)),
     });
     const { local, lanekeeper } = startShop([invoice]);
-    // An error's id is a hash of its message, and the first message is that of the page.
+    // The page's command selects `TypeError.3dcf08`, whose ending is a hash of the error's message. So the first job
+    // fails with the message that the page shows, and the second with another one.
     await local.jobs.submit(invoice, { key: 'inv-29', input: 'order inv-29 has no total' });
     await local.jobs.submit(invoice, { key: 'inv-30', input: 'the customer has no name' });
     await local.clock.advance(hours(1));
