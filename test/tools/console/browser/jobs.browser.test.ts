@@ -2,7 +2,7 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { JobSummary } from '../../../../lib/tools/operations/jobs/views.ts';
-import { useBrowser } from './open-console.ts';
+import { post, useBrowser } from './open-console.ts';
 import type { Input } from './payouts.config.ts';
 import { startOnManualClock } from './sources.ts';
 
@@ -99,6 +99,23 @@ describe('the page of a group', () => {
 });
 
 describe('the page of a job', () => {
+  it('sends a notification with the id that the operator types, so that a late original is ignored', async () => {
+    const { payouts, page } = await start();
+    const { id } = await payouts.submit('a', { plan: 'sleep' }, { reason: 'time' });
+    await page.goto(payouts.url + payouts.toJobPage('a'));
+
+    await page.getByRole('button', { name: 'Send notification…' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByLabel('Id', { exact: true }).fill('bank-7');
+    await dialog.getByText('--id bank-7').waitFor();
+    await dialog.locator('[type=submit]').click();
+    await page.getByText('The job has the notification.').waitFor();
+
+    const original = { kind: 'notify', job: { id }, name: 'confirmation', id: 'bank-7', data: {} };
+    const response = await post(payouts.url, 'actions/job', original);
+    expect(await response.json()).toMatchObject({ kind: 'unchanged' });
+  });
+
   it('shows two failures, a crash and the values of steps, without being loaded again', async () => {
     const { payouts, page } = await start();
     const first = await payouts.submit('a', { plan: 'retry', note: '42 EUR' }, { reason: 'retry' });

@@ -128,8 +128,6 @@ function listStepFields({ steps, hasStartedJobs }: StepChoice): readonly Field[]
 }
 
 function createNotification({ label, job, names }: Offer & { kind: 'notify' }): Action {
-  // A job accepts each id once, so sending this dialog twice notifies it once.
-  const id = `console-${crypto.randomUUID()}`;
   return {
     label,
     fields: [
@@ -140,9 +138,11 @@ function createNotification({ label, job, names }: Offer & { kind: 'notify' }): 
         choices: names,
         initial: names[0] ?? '',
       },
+      // A job accepts each id once, so sending this dialog twice notifies it once.
+      { kind: 'text', name: 'id', label: 'Id', initial: `console-${crypto.randomUUID()}` },
       { kind: 'json', name: 'data', label: 'Data, as JSON', initial: '{}' },
     ],
-    ...toRequests(({ name = '', data }) => ({
+    ...toRequests(({ name = '', id = '', data }) => ({
       kind: 'notify',
       job,
       id,
