@@ -12,6 +12,7 @@ import type { FailureText } from '../../core/failures/failure-text.ts';
 import { toStepKey } from '../row/batches.ts';
 import type { JobRow } from '../row/job-row.ts';
 import { findRecord, listRecords, recordField } from '../row/records.ts';
+import { adviseOnNewKey } from './new-key-advice.ts';
 
 /** A step or wait in a job's row. */
 export interface SavedCall {
@@ -64,7 +65,7 @@ export function requireNewOutcome(job: JobRow): void {
   const failed = listSavedCalls(job).findLast(({ hasFailed }) => hasFailed);
   throw fatal(
     'retry-needs-step',
-    `job ${job.id} has saved the ${failed?.kind === 'wait' ? 'timeout' : 'error'} of ${JSON.stringify(failed?.name)}, so a plain retry would fail in the same way. ${describeLastCalls(job)}. Retry it with "from" and the first one that must run again, and include any whose work was undone. If you have fixed the code that follows these steps, use "force"`,
+    `job ${job.id} has saved the ${failed?.kind === 'wait' ? 'timeout' : 'error'} of ${JSON.stringify(failed?.name)}, so a plain retry would fail in the same way. ${describeLastCalls(job)}. Retry it with "from" and the first one that must run again, and include any whose work was undone. That repeats all later ones too. If you have fixed the code that follows these steps, use "force", which keeps them all`,
   );
 }
 
@@ -80,7 +81,7 @@ export function listCallsFrom(job: JobRow, from: string): readonly SavedCall[] {
   const choices = calls.length > 0 ? `${describeLastCalls(job)}. Name one of them` : 'It has none';
   throw fatal(
     'step-missing',
-    `job ${job.id} has no saved step or wait ${JSON.stringify(from)}. ${choices}. A step that is not saved runs in every retry, so leave "from" out for that`,
+    `job ${job.id} has no saved step or wait ${JSON.stringify(from)}. ${choices}. A step that is not saved runs in every retry, so leave "from" out for that. But it keeps its idempotency key, so if its work was undone, a partner would not do it again, and the job needs a new key. ${adviseOnNewKey(job)}`,
   );
 }
 
@@ -103,7 +104,7 @@ export function forgetCalls(job: JobRow, calls: readonly SavedCall[], force: boo
   if (starter && !force)
     throw fatal(
       'step-started-jobs',
-      `step ${JSON.stringify(starter.name)} of job ${job.id} has started jobs, and would not start them again. If their work was undone, submit this job with a new key. To continue with what they have done, use "force"`,
+      `step ${JSON.stringify(starter.name)} of job ${job.id} has started jobs, and would not start them again. To continue with what they have done, use "force". If their work was undone, this job needs a new key, which starts all its children anew. ${adviseOnNewKey(job)}`,
     );
   const forgotten = new Set(calls.map(({ kind, name }) => recordField(kind, name)));
   const kept = Object.entries(job).filter(([field]) => !forgotten.has(field));

@@ -73,6 +73,6 @@ export function requireSameWait(
 function stepsChangedFailure(saved: string): Failure {
   return transient(
     'steps-changed',
-    `the job has saved ${saved}. Deploy code that begins with what is saved, then retry the job. To change steps, raise codeVersion and branch on job.codeVersion`,
+    `the job has saved ${saved}. Deploy code that begins with what is saved, then retry the job, which keeps its saved steps. To change steps, raise codeVersion and branch on job.codeVersion`,
   );
 }

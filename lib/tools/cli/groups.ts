@@ -102,12 +102,12 @@ function formatErrorReport(source: Source, { name, key }: GroupView, report: Err
 
 export const groupsRetry = defineGroupCommand(
   'retry',
-  'If it fails again, the group keeps waiting.',
+  'A job keeps its saved steps, even if that work was undone. If it fails again, the group keeps waiting.',
 );
 
 export const groupsSkip = defineGroupCommand(
   'skip',
-  "A job is cancelled, which can't be undone. A message becomes a dead letter.",
+  'A job is cancelled, which is final except for a child, and a consumer may then undo its work.\nA message becomes a dead letter.',
 );
 
 function defineGroupCommand(verb: 'retry' | 'skip', notes: string): Command {

@@ -22,7 +22,7 @@ export async function checkSubscriptions(
   async function checkConsumer(queue: Resource): Promise<readonly Finding[]> {
     const { SubscriptionArn } = subscriptions.find(({ Endpoint }) => Endpoint === queue.id) ?? {};
     if (SubscriptionArn === undefined) {
-      const problem = `is not subscribed to ${id}, so it gets no events. Subscribe it, then send what it missed with "lanekeeper outbox replay"`;
+      const problem = `is not subscribed to ${id}, so it gets no events. Subscribe it, then send what it missed with "lanekeeper outbox replay --since TIME --for CONSUMER". Without --for, the other consumers would repeat the events that they no longer remember`;
       return [createFinding(queue, 'subscription-missing', problem)];
     }
     const { Attributes = {} } = await context.access(topic, 'sns:GetSubscriptionAttributes', () =>

@@ -99,7 +99,7 @@ function reportLostRuns(source: JobSource, { id, job: name, lost }: ScheduleView
     name,
     happenedAt: lost.skippedAt,
     title: say`The schedule ${id} has lost its ${runs}`,
-    detail: say`${cause} If the work is still needed, submit ${first === last ? 'it' : 'each run, the first'} with the key ${code(key)}. Otherwise this is shown for ${formatAge(lostRunsShownFor)}.`,
+    detail: say`${cause} If the work is still needed, submit ${first === last ? 'it' : 'the runs one after the other, each when the previous one has finished, and the first'} with the key ${code(key)}. Otherwise this is shown for ${formatAge(lostRunsShownFor)}.`,
     link: { label: 'Open schedules', to: { kind: 'schedules' } },
     command: formatCommand(source, 'jobs submit', [name, key], { input: 'JSON' }),
   };

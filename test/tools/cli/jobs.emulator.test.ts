@@ -91,7 +91,7 @@ describe('lanekeeper jobs show', () => {
 
 describe('lanekeeper jobs cancel, retry and erase', () => {
   it.each([
-    ['cancel', createQueuedJob, '(dry run): The job is cancelled, and'],
+    ['cancel', createQueuedJob, '(dry run): The job is cancelled. A cancel is final'],
     ['retry', createFailedJob, '(dry run): It runs again with the same input'],
     ['erase', createSucceededJob, 'would be erased'],
   ])(
@@ -239,7 +239,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const { code, stderr } = await lanekeeper('jobs', 'erase', id, '--reason', 'test');
 
     expect(stderr).toBe(
-      `job-unfinished: job ${id} is queued, and only a finished job can be erased: cancel it first\n`,
+      `job-unfinished: job ${id} is queued, and only a finished job can be erased: cancel it first, and let its consumers finish\n`,
     );
     expect([code, (await readJobRow(backend, id))?.['status']]).toEqual([1, 'queued']);
   });

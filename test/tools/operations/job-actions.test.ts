@@ -117,8 +117,10 @@ describe('an action on a job', () => {
 
     expect([title, confirmation]).toEqual(['Cancel payout a?', undefined]);
     expect(effects.map(toWords)).toEqual([
-      "The job is cancelled, and can't run again.",
-      'Its step "reserve" is saved. Nothing is undone.',
+      'The job is cancelled.',
+      'A cancel is final: no retry can run the job again.',
+      'Its step "reserve" is saved.',
+      'A cancel undoes no work, but a consumer of its event may, even if somebody has already done so by hand.',
       'Its child is cancelled too, unless that has succeeded.',
       'Next in the group ada is payout b.',
     ]);
@@ -139,7 +141,7 @@ describe('an action on a job', () => {
     expect(await foresee()).toEqual([
       'It runs again with the same input, and its failures count from zero.',
       'It stays the first job of the group ada.',
-      'Its step "reserve" is saved, and won\'t run again.',
+      'Its step "reserve" is saved, and won\'t run again, even if that work was undone.',
     ]);
     await submit('b', 'fail', { job: transfer });
     const { effects } = await previewJobAction(source, {
@@ -158,7 +160,7 @@ describe('an action on a job', () => {
 
     expect([kind, toWords(message)]).toEqual([
       'refused',
-      'Only a failed job that still has its input can be retried. Submit it with a new key.',
+      'Only a failed job that still has its input can be retried. A new key repeats every step. Before you use one, wait until its consumers have finished, and then undo only the work that they have left.',
     ]);
   });
 

@@ -117,7 +117,7 @@ describe('the sentence on a job', () => {
     await settle();
 
     expect(toWords((await read('a', parent)).sentence)).toContain(
-      'it stays failed. Retry it once its children have succeeded.',
+      'it stays failed. Retry it once its children have succeeded. It keeps its saved steps.',
     );
   });
 

@@ -135,7 +135,9 @@ describe('a job that has saved an error', () => {
     const retry = await lanekeeper('jobs retry invoice ada-refund --from charge --yes');
     await local.runUntilIdle();
 
-    expect(plain.stderr).toMatch(/^retry-needs-step: .* with --from and .* use --force\n$/);
+    expect(plain.stderr).toMatch(
+      /^retry-needs-step: .* with --from and .* use --force, which keeps them all\n$/,
+    );
     expect(listing.stdout).toContain('"charge", "ship", "refund"');
     expect([plain.code, listing.code, retry.code, ran]).toEqual([1, 1, 0, ['charge', 'charge']]);
   });
@@ -149,7 +151,11 @@ it('corrects the input of one job, unless it is invalid', async () => {
     createCli(source)(`jobs retry ${id} --config test/tools/cli/count.config.ts --input ${input}`);
 
   expect((await correct('{}')).stderr).toMatch(/^input-invalid: /);
-  expect((await correct('{"n":3}')).stdout).toBe('count a: The job runs again.\n');
+  expect(await correct('{"n":3}')).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('(dry run): It runs again with the new input'),
+  });
+  expect((await correct('{"n":3} --yes')).stdout).toBe('count a: The job runs again.\n');
   expect((await createCli(source)('jobs show count a --data')).stdout).toContain('{"n":3}');
 });
 

@@ -51,7 +51,7 @@ describe('a job that would only replay its error', () => {
       'These saved steps and waits are deleted, and run again if its code gets there: "charge", "pack", "label", "ship", "refund".',
       'These steps had succeeded, and get a new idempotency key, so a partner does their work a second time: "charge", "pack", "label", "refund".',
       'Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.',
-      'Its step "check" is saved, and won\'t run again.',
+      'Its step "check" is saved, and won\'t run again, even if that work was undone.',
     ]);
     expect(preview.command).toBe('lanekeeper jobs retry order refunded --from charge --stack shop');
   });

@@ -1,7 +1,8 @@
 import { checkReason } from '../../../jobs/client/operator-actions.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatCount, formatNumber } from '../../operations/format.ts';
 import { applyBulkAction, previewBulkAction } from '../../operations/jobs/actions/bulk.ts';
-import type { BulkAction, JobAction } from '../../operations/jobs/actions/requests.ts';
+import type { ActionOf, BulkAction, JobAction } from '../../operations/jobs/actions/requests.ts';
 import { formatText } from '../../operations/text.ts';
 import { runJobAction } from '../actions.ts';
 import {
@@ -51,7 +52,9 @@ export const jobsRetry = defineCommand({
     ...changeOptions,
     status: { type: 'string', value: 'STATUS', help: 'failed (the default), or retrying' },
   },
-  notes: `A failed job keeps its saved steps. If a bug has saved a wrong value in one, pass --from.
+  notes: `A failed job keeps its saved steps and its notifications. If a step's work was undone, or a bug has saved
+a wrong value in it, pass --from. That repeats the later steps too, so first undo what is left of them.
+With --from, --input, or --force for a cancelled child, it says what the job repeats and keeps, and asks.
 A job that waits for its next attempt starts it now.
 Without a key, it counts the jobs by their error, asks, and retries each group in order. It leaves out
 expected failures unless --error names them. The exit code is 1 if it had to leave out other jobs.`,
@@ -80,14 +83,23 @@ expected failures unless --error names them. The exit code is 1 if it had to lea
       reason,
       input: newInput,
     };
-    // Steps of parallel branches run again too, which the operator may not expect.
-    if (from !== undefined && !options.yes && !dryRun) {
+    if (needsPreview(job, action) && !options.yes && !dryRun) {
       const preview = await runJobAction(deployment, job, action, true);
       if (preview === 'failed' || !(await confirm(deployment, 'Retry it?'))) return 'failed';
     }
     return runJobAction(deployment, job, action, dryRun);
   },
 });
+
+/**
+ * These retries can surprise the operator: `--from` also repeats the steps of parallel branches, `--input` keeps the
+ * approval of the old input, and a cancelled child keeps a charge that its consumer has refunded.
+ */
+function needsPreview(job: JobRow, { from, input, force }: ActionOf<'retry' | 'cancel'>): boolean {
+  return (
+    from !== undefined || input !== undefined || (force === true && job.status === 'cancelled')
+  );
+}
 
 export const jobsCancel = defineCommand({
   arguments: oneOrManyJobs,
@@ -100,6 +112,8 @@ export const jobsCancel = defineCommand({
     ...changeOptions,
   },
   notes: `A running job is asked to stop. A failed job can be cancelled too, so that no retry runs it.
+A cancel is final, except for a child. To stop jobs only for now, use "queues pause".
+A consumer may undo a cancelled job's work, so let it finish before you undo anything by hand.
 Without a key, it needs a filter, counts the jobs and asks. The exit code is 1 if some are left.`,
   examples: ['invoice inv-7 --reason "ordered twice"', 'payout --group seller-7'] as const,
   async run(shell, options, args) {

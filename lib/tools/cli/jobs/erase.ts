@@ -11,13 +11,17 @@ import { actionOptions, connect } from '../deployment.ts';
 import { usageError } from '../errors.ts';
 import { findJob, jobArguments } from './arguments.ts';
 
+const cancelFirst = `If a consumer undoes the work of cancelled jobs, cancel a failed job first, and let that consumer finish.
+An erased job can't be cancelled, and has no steps left for the consumer to read.`;
+
 export const jobsErase = defineCommand({
   arguments: jobArguments,
   options: {
     reason: { type: 'string', value: 'TEXT', help: 'required; the erased job keeps this text' },
     ...actionOptions,
   },
-  notes: `If it is interrupted, run it again. The job's key, its group and the ids of unread notifications stay.
+  notes: `${cancelFirst}
+If it is interrupted, run it again. The job's key, its group and the ids of unread notifications stay.
 Copies stay in the table's stream (24 hours), in queues (14 days), in old versions of files (30 days),
 in backups (35 days), and in whatever your consumers have saved.`,
   examples: ['invoice inv-7 --reason "request 512"'] as const,
@@ -33,6 +37,7 @@ in backups (35 days), and in whatever your consumers have saved.`,
       const effect = kind === 'changed' ? 'would be erased' : 'is already erased';
       printResult({ name, key, kind, ...started, dryRun }, [
         `${name} ${key} ${effect}`,
+        ...(kind === 'changed' && job.status === 'failed' ? cancelFirst.split('\n') : []),
         ...formatStartedJobs(started),
       ]);
     } else {

@@ -86,7 +86,7 @@ function checkFailed(source: JobSource, { name, failed }: NameIndexes): readonly
   const shape = count > 1 ? 'same' : 'allDiffer';
   const isOnlyParents = jobs.value.every((job) => parseErrorName(job.errorId) === 'child-failed');
   const advice = {
-    'child-failed': say`Retry a parent once its children have succeeded.`,
+    'child-failed': say`Retry a parent once its children have succeeded. It keeps its saved steps.`,
     deadlock: say`Jobs were waiting for children in each other's groups. Open the failed job, whose error says what to retry.`,
   }[error];
   return [

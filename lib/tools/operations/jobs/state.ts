@@ -258,8 +258,9 @@ function describeFailed(job: JobRow): State {
   const isBlocking = job.turn !== undefined;
   const failure = describeFailure(job);
   const advice = job.replaysFailure
-    ? ' A plain retry would only get its saved error or timeout again, so retry it from a step.'
-    : nameFailure(job) === 'child-failed' && ' Retry it once its children have succeeded.';
+    ? ' A plain retry would only get its saved error or timeout again, so retry it from a step. That repeats the step and all later ones.'
+    : nameFailure(job) === 'child-failed' &&
+      ' Retry it once its children have succeeded. It keeps its saved steps.';
   const stays = isBlocking ? 'its group stays blocked' : 'it stays failed';
   return {
     label: 'Failed',

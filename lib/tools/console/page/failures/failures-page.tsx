@@ -77,7 +77,7 @@ export function FailuresPage() {
 const wordings = {
   failed: {
     title: 'Failed jobs',
-    note: 'They run again only if you retry them. Cancel them to dismiss them.',
+    note: 'They run again only if you retry them. If you cancel them, a consumer may undo their work.',
     empty: 'No job has failed unexpectedly.',
     times: ['First', 'Last'],
   },

@@ -7,7 +7,7 @@ import { canCancel, checkReason } from '../../../../jobs/client/operator-actions
 import { createEngine } from '../../../../jobs/engine/create-engine.ts';
 import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
 import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
-import { listAwaitedChildren } from '../../../../jobs/row/records.ts';
+import { listAwaitedChildren, listRecords } from '../../../../jobs/row/records.ts';
 import { type ActionOutcome, formatCommand } from '../../action.ts';
 import { formatCount, formatError, formatNumber, pickVerb } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
@@ -16,6 +16,7 @@ import { nameJob } from '../phrases.ts';
 import { summarizeJob } from '../state.ts';
 import { applyJobAction, describeStale } from './actions.ts';
 import { planCancel, planRetry, splitByGroup } from './bulk-order.ts';
+import { consumerMayUndo } from './effects.ts';
 import { toSeenJob } from './offers.ts';
 import type { BulkAction, BulkOutcome, BulkPreview, BulkSelection, SeenJob } from './requests.ts';
 import { type JobFilters, selectJobs } from './select.ts';
@@ -143,14 +144,17 @@ function listEffects(kind: BulkAction['kind'], jobs: readonly JobRow[]): readonl
   if (kind === 'retry')
     return [
       has(hasEnded) &&
-        say`A failed job runs again with the same input. Its saved steps don't run again.`,
+        say`A failed job runs again with the same input. Its saved steps don't run again, even if that work was undone.`,
+      has((job) => hasEnded(job) && listRecords(job, 'notification').length > 0) &&
+        say`It keeps its old notifications, so even a refunded payment counts as paid.`,
       has((job) => job.group && !job.turn) &&
         say`Each joins the end of its group, in the order in which they were submitted.`,
       has((job) => !hasEnded(job)) &&
         say`A job that waits for a retry starts its next attempt now.`,
     ];
   return [
-    say`A cancelled job can't run again, and what its steps have done is not undone.`,
+    say`A cancel is final: no retry runs a cancelled job, unless it is a child. To stop jobs only for now, use the command ${code('queues pause')} instead.`,
+    consumerMayUndo,
     has((job) => job.status === 'running') &&
       say`A running job is only asked to stop, and may still succeed.`,
     has((job) => hasEnded(job) && job.turn) && say`A group that a failed job blocks continues.`,

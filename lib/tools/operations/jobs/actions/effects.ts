@@ -14,12 +14,14 @@ import {
 import type { CheckedRequest } from '../../../../jobs/submit/job-request.ts';
 import { formatCount, formatError } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
-import { code, say, type Text } from '../../text.ts';
+import { code, listParts, say, type Text } from '../../text.ts';
 import { readWaiting } from '../line-front.ts';
 import { describeSavedSteps, linkGroup, linkLimit, nameJob } from '../phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 
 const takenFromWorker = say`It is taken from its worker, whose code may continue for a moment but can no longer change the job. This can't be undone.`;
+
+export const consumerMayUndo = say`A cancel undoes no work, but a consumer of its event may, even if somebody has already done so by hand.`;
 
 function listPresent(...sentences: readonly (Text | undefined | false)[]): readonly Text[] {
   return sentences.filter((sentence) => typeof sentence === 'object');
@@ -49,7 +51,11 @@ export function listRetryEffects(
   return listPresent(
     ...(hasEnded(job) ? listNewRunEffects(job, hasNewInput) : listEarlyStartEffects(job)),
     ...listRepeatEffects(job, forgotten),
-    saved && say`${saved}, and won't run again.`,
+    saved &&
+      say`${saved}, and won't run again${hasEnded(job) && ', even if that work was undone'}.`,
+    job.status === 'cancelled' &&
+      say`A consumer of its cancel may undo its work, so let that finish first. If work was undone, retry from the first undone step, with ${code('--from')}.`,
+    hasEnded(job) && describeOldNotifications(job),
     hasEnded(job) &&
       failed.length > 0 &&
       say`Its code gets the saved error or timeout of ${nameSteps(failed)} again.`,
@@ -89,6 +95,13 @@ function listRepeatEffects(job: JobRow, calls: readonly SavedCall[]): readonly T
   );
 }
 
+/** A payment must count again, but the approval of another amount must not. Only the job's code can tell them apart. */
+function describeOldNotifications(job: JobRow): Text | undefined {
+  const names = new Set(listRecords(job, 'notification').map(([, { name }]) => name));
+  if (names.size === 0) return undefined;
+  return say`It keeps its old notifications, and its waits return them: ${listParts([...names].map(code))}. Unless its code checks them, an old answer counts for a new question, and a refunded payment counts as paid.`;
+}
+
 /** Unlike `listParts`, it leaves out none, because the operator must see each step that runs again. */
 function nameSteps(calls: readonly SavedCall[]): Text {
   return nameCalls(calls).flatMap((name, i) => (i === 0 ? [code(name)] : [', ', code(name)]));
@@ -111,15 +124,17 @@ export async function listCancelEffects(
     (sum, [, { isAwaited, count }]) => sum + (isAwaited ? count : 0),
     0,
   );
-  const ending = job.parent
-    ? say`The job is cancelled. Only a retry by force runs it again.`
-    : say`The job is cancelled, and can't run again.`;
+  const outlook = job.parent
+    ? say`Since it is a child, a retry by force can run it again, with ${code('--from')} if its work was undone.`
+    : say`A cancel is final: no retry can run the job again.`;
   return listPresent(
     isRequest
       ? say`Its worker is asked to stop, and hears of that within 30 seconds. The job may still succeed.`
-      : ending,
+      : say`The job is cancelled.`,
+    outlook,
     !isRequest && job.status === 'running' && takenFromWorker,
-    saved && say`${saved}. Nothing is undone.`,
+    saved && say`${saved}.`,
+    job.generation > 0 && consumerMayUndo,
     children === 1 && say`Its child is cancelled too, unless that has succeeded.`,
     children > 1 &&
       say`Those of its ${formatCount(children, 'child', 'children')} that have not succeeded are cancelled too.`,
@@ -143,6 +158,7 @@ export function listNotificationEffects({ waitsFor }: JobRow, name: string): rea
     waitsFor?.includes(name)
       ? say`The job waits for ${code(name)}, and continues with this data.`
       : say`The job is not waiting for ${code(name)} now. It keeps the notification until its code waits for one.`,
+    say`Give it the id that your code would send. Otherwise the job gets it twice if the original still arrives.`,
     say`A notification can't be taken back.`,
   ];
 }

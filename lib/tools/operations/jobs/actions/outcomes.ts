@@ -3,6 +3,7 @@
 import type { ChangeResult } from '../../../../jobs/client/operator-actions.ts';
 import type { NotifyResult } from '../../../../jobs/definition/steps-api.ts';
 import { canRunAgain, type JobRow } from '../../../../jobs/row/job-row.ts';
+import { adviseOnNewKey } from '../../../../jobs/steps/new-key-advice.ts';
 import type { ActionOutcome } from '../../action.ts';
 import type { JobSource } from '../../source.ts';
 import { say } from '../../text.ts';
@@ -18,12 +19,13 @@ const missing = createOutcome('refused', 'There is no such job. Look for it in t
 
 /** @param existing - the job that had the key already */
 export function describeSubmission(existing: JobRow | undefined): ActionOutcome {
-  return existing === undefined
-    ? createOutcome('done', 'The job is submitted.')
-    : createOutcome(
-        'unchanged',
-        `A job with this key exists, with the status ${existing.status}. Use a new key to run it again.`,
-      );
+  if (existing === undefined) return createOutcome('done', 'The job is submitted.');
+  const canContinue = existing.status === 'failed' && canRunAgain(existing);
+  const retry = canContinue ? ' To continue after its saved steps, retry it.' : '';
+  return createOutcome(
+    'unchanged',
+    `A job with this key exists, with the status ${existing.status}.${retry} ${adviseOnNewKey(existing)}.`,
+  );
 }
 
 export function describeChange(
@@ -36,6 +38,11 @@ export function describeChange(
 
 function describeRetry(kind: ChangeResult['kind'], job: JobRow): ActionOutcome {
   const { status } = job;
+  if (kind === 'changed' && status === 'cancelled')
+    return createOutcome(
+      'refused',
+      "The job was being cancelled, and a retry by force only completes that. The job is cancelled, and doesn't run again.",
+    );
   if (kind === 'changed') return createOutcome('done', 'The job runs again.');
   if (kind === 'woken') return createOutcome('done', 'The job no longer waits for its time.');
   if (status === 'succeeded') return createOutcome('refused', 'The job has already succeeded.');
@@ -43,15 +50,16 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): ActionOutcome {
     return createOutcome(
       'refused',
       canRunAgain(job)
-        ? 'The job is cancelled. If its parent needs it, retry it by force.'
-        : 'Only a failed job that still has its input can be retried. Submit it with a new key.',
+        ? 'The job is cancelled. If its parent needs it, wait until its consumers have finished, and retry it with --force. That keeps its saved steps, so if work was undone, also name the first undone step with --from.'
+        : `Only a failed job that still has its input can be retried. ${adviseOnNewKey(job)}.`,
     );
   if (status === 'waiting') {
     const { predicate } = describeState(job, job.changedAt);
     const message = say`The job ${predicate}. A retry starts only a job that waits for its next attempt or its start time.`;
     return { kind: 'refused', message };
   }
-  const running = 'The job is running. Only a retry by force takes it from its worker.';
+  const running =
+    'The job is running. Only a retry by force takes it from its worker, and repeats the work that no step has saved.';
   return createOutcome('unchanged', status === 'running' ? running : 'The job is already queued.');
 }
 

@@ -115,15 +115,13 @@ async function forecastChange(
   const change = hasNewInput(action)
     ? (await checkCorrection(source, action, job)).action
     : { kind: action.kind, force: action.force ?? false, from, reason };
-  const { result } = decideOperatorAction(change, job, source.backend.clock.now());
-  const outcome = describeChange(action.kind, { kind: result, job });
+  const { result, transition } = decideOperatorAction(change, job, source.backend.clock.now());
+  const outcome = describeChange(action.kind, { kind: result, job: transition?.job ?? job });
   if (job === undefined || outcome.kind !== 'done') return { outcome, effects: [] };
-  // A retry by force of a job that was asked to stop cancels it.
-  const cancels =
-    action.kind === 'cancel' || (job.status === 'running' && job.cancelRequestedAt !== undefined);
-  const effects = cancels
-    ? await listCancelEffects(source, job, result === 'requested')
-    : listRetryEffects(job, { hasNewInput: hasNewInput(action), from });
+  const effects =
+    action.kind === 'cancel'
+      ? await listCancelEffects(source, job, result === 'requested')
+      : listRetryEffects(job, { hasNewInput: hasNewInput(action), from });
   return { outcome, effects };
 }
 

@@ -1,0 +1,153 @@
+// An operator may read nothing but what the program prints. So each advice must say what it repeats or keeps.
+
+import { describe, expect, it } from 'vitest';
+import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
+import { createCli } from '../../support/cli.ts';
+import { payout, secret, startProject, toWords, transfer } from './project.ts';
+
+function start() {
+  const project = startProject();
+  /** Runs a command, answers no to its question, and returns all that it has printed. */
+  async function lanekeeper(line: string) {
+    const { code, stdout, stderr } = await createCli(project.source, async () => 'n')(line);
+    await project.settle();
+    return { code, text: stdout + stderr };
+  }
+  return { ...project, lanekeeper };
+}
+
+const failingInput = { seller: 'ada', plan: 'fail', iban: secret } as const;
+
+describe('the advice to use a new key', () => {
+  const inSafeOrder =
+    /repeats every step.* cancel this job.* consumers have finished, and then undo only/;
+
+  it.each([
+    ['job-unfinished', 'sleep', { from: 'reserve' }],
+    ['step-missing', 'fail', { from: 'pay' }],
+    ['job-key-conflict', 'fail', { input: { ...failingInput, seller: 'bob' } }],
+  ] as const)('puts the cancel before the undoing in %s', async (code, plan, settings) => {
+    const { local, submit } = start();
+    await submit('a', plan);
+
+    await expect(local.jobs.retry(payout, 'a', settings)).rejects.toMatchObject({
+      code,
+      message: expect.stringMatching(inSafeOrder),
+    });
+  });
+
+  it('comes after the advice to retry, if the key of a failed job is submitted again', async () => {
+    const { source, submit } = start();
+    await submit('a', 'fail');
+
+    const action = { kind: 'submit', name: 'payout', key: 'a', input: failingInput } as const;
+    const text = toWords((await previewJobAction(source, action)).effects[0]);
+
+    expect(text).toContain('To continue after its saved steps, retry it.');
+    expect(text).toMatch(inSafeOrder);
+  });
+
+  it("names no cancel for a job that can't be cancelled", async () => {
+    const { local, submit } = start();
+    await submit('a');
+
+    await expect(local.jobs.retry(payout, 'a')).rejects.toThrow(
+      /repeats every step, including those that this job has done$/,
+    );
+  });
+});
+
+describe('a cancelled child', () => {
+  async function cancelChild() {
+    const project = start();
+    await project.submit('slow', 'work', { job: transfer, seller: 'bob' });
+    await project.submit('a', 'delegate');
+    await project.lanekeeper('jobs cancel transfer of-a');
+    return project;
+  }
+
+  it('is advised --from wherever it is advised --force', async () => {
+    const { local, lanekeeper } = await cancelChild();
+
+    for (const line of ['jobs retry transfer of-a', 'jobs show payout a'])
+      expect((await lanekeeper(line)).text).toContain('first undone step with --from');
+    await expect(local.jobs.retry(transfer, 'of-a')).rejects.toThrow(/force: true.*"from"/);
+  });
+
+  it('runs again by force only after a warning and a confirmation', async () => {
+    const { lanekeeper, getStatus } = await cancelChild();
+
+    const { code, text } = await lanekeeper('jobs retry transfer of-a --force');
+    expect(text).toMatch(/consumer .* may undo its work.*--from/);
+    expect([code, await getStatus('of-a', transfer)]).toEqual([1, 'cancelled']);
+    await lanekeeper('jobs retry transfer of-a --force --yes');
+
+    expect(await getStatus('of-a', transfer)).toBe('waiting');
+  });
+});
+
+describe('a retry', () => {
+  it.each(['a --from reserve', 'a --dry-run', '--error iban-rejected'])(
+    'of "%s" warns of old notifications only if there are any',
+    async (selection) => {
+      const { local, lanekeeper, submit } = start();
+      await submit('a', 'fail');
+      const preview = async () => (await lanekeeper(`jobs retry payout ${selection}`)).text;
+      expect(await preview()).not.toContain('notifications');
+
+      await local.jobs.retry(payout, 'a');
+      await local.jobs.notify(payout, 'a', { name: 'confirmation', id: '1', data: 'paid' });
+      await local.runUntilIdle();
+
+      expect(await preview()).toMatch(
+        /keeps its old notifications.*refunded payment counts as paid/,
+      );
+    },
+  );
+
+  it('asks nothing if it is a plain retry of one job', async () => {
+    const { lanekeeper, submit } = start();
+    await submit('a', 'fail');
+
+    expect(await lanekeeper('jobs retry payout a')).toEqual({
+      code: 0,
+      text: 'payout a: The job runs again.\n',
+    });
+  });
+
+  it.each([
+    ['--force', 'cancelled'],
+    ['--force --dry-run', 'running'],
+  ])('with %s says that it only completes a cancel, and exits with 1', async (flags, status) => {
+    const { lanekeeper, submit, getStatus } = start();
+    await submit('a', 'work');
+    await lanekeeper('jobs cancel payout a');
+
+    const { code, text } = await lanekeeper(`jobs retry payout a ${flags}`);
+
+    expect(text).toContain("The job is cancelled, and doesn't run again.");
+    expect([code, await getStatus('a')]).toEqual([1, status]);
+  });
+});
+
+it('says before a cancel of many jobs that it is final, and how to stop for now', async () => {
+  const { lanekeeper, submit } = start();
+  await submit('a', 'sleep');
+
+  const { text } = await lanekeeper('jobs cancel payout --group ada');
+
+  expect(text).toMatch(/is final.*unless it is a child.*queues pause.*\n.*a consumer/);
+});
+
+it('says before the erasure of a failed job to cancel it first', async () => {
+  const { lanekeeper, submit } = start();
+  await submit('failed', 'fail', { job: transfer });
+  await submit('succeeded', 'succeed', { job: transfer });
+  const preview = async (key: string) =>
+    (await lanekeeper(`jobs erase transfer ${key} --reason request --dry-run`)).text;
+
+  expect(await preview('failed')).toContain(
+    'cancel a failed job first, and let that consumer finish',
+  );
+  expect(await preview('succeeded')).not.toContain('cancel');
+});
