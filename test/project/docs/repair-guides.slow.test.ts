@@ -13,7 +13,14 @@ import {
   minutes,
   seconds,
 } from '../../../lib/index.ts';
-import { loadPurchase, order, startPurchases, startShop } from './repairs.ts';
+import {
+  loadCleanUp,
+  loadEagerCleanUp,
+  loadPurchase,
+  order,
+  startPurchases,
+  startShop,
+} from './repairs.ts';
 
 describe('"Deploy a change"', () => {
   it('repairs a forgotten codeVersion in two deployments, and repeats no step', async () => {
@@ -56,9 +63,25 @@ describe('"Deploy a change"', () => {
   });
 
   it.each([
-    ['charges the orders anew that a consumer refunds during that repair', { from: 'charge' }, 2],
-    ['against the advice: ships refunded orders unpaid after plain retries', {}, 0],
-  ])('%s', async (_, options, paid) => {
+    [
+      'needs only plain retries for that repair beside the consumer of the guide',
+      loadCleanUp,
+      {},
+      2,
+    ],
+    [
+      'charges the orders anew that another consumer refunds on failed',
+      loadEagerCleanUp,
+      { from: 'charge' },
+      2,
+    ],
+    [
+      'against the advice: ships refunded orders unpaid after plain retries',
+      loadEagerCleanUp,
+      {},
+      0,
+    ],
+  ])('%s', async (_, loadConsumer, options, paid) => {
     const release = ({ codeVersion, checksFrom }: { codeVersion: number; checksFrom: number }) =>
       loadPurchase((code) =>
         code
@@ -72,6 +95,7 @@ describe('"Deploy a change"', () => {
     const { local, deploy, partner, purchase } = startPurchases(
       release({ codeVersion: 1, checksFrom: 2 }),
     );
+    deploy(loadConsumer());
     await local.jobs.submit(purchase, { key: 'old', input: order });
     await local.clock.advance(minutes(20));
     deploy(release({ codeVersion: 1, checksFrom: 1 }));

@@ -1,8 +1,8 @@
 // What the tests of the pages for operators share: a deployment in memory, and the guides' purchase with its partner.
 
 import { setImmediate } from 'node:timers/promises';
-import { onTestFinished, vi } from 'vitest';
-import { milliseconds } from '../../../lib/core/time.ts';
+import { expect, onTestFinished, vi } from 'vitest';
+import { hours, milliseconds } from '../../../lib/core/time.ts';
 import type { Consumer, Job } from '../../../lib/index.ts';
 import { makeReplaceable } from '../../jobs/scenarios/deployments.ts';
 import { createCli } from '../../support/cli.ts';
@@ -38,7 +38,15 @@ export function startShop(jobs: readonly Job[], consumers: readonly Consumer[] =
     return stdout;
   }
 
-  return { local, parts, deploy, lanekeeper };
+  /** Runs commands, and gives the jobs and consumers an hour after each. */
+  async function operate(...lines: readonly string[]): Promise<void> {
+    for (const line of lines) {
+      await lanekeeper(line);
+      await local.clock.advance(hours(1));
+    }
+  }
+
+  return { local, parts, deploy, lanekeeper, operate };
 }
 
 export const order = { customerId: 'ada', cents: 100 };
@@ -46,15 +54,59 @@ export const order = { customerId: 'ada', cents: 100 };
 export const loadPurchase = (edit = (code: string) => code): Job =>
   loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit }).purchase;
 
+export const loadCleanUp = (edit = (code: string) => code): Consumer =>
+  loadExample<{ cleanUp: Consumer }>('clean-up.ts', { edit }).cleanUp;
+
+/** Loads a consumer that breaks the guide's rule: it refunds a job as soon as that has failed. */
+export const loadEagerCleanUp = (): Consumer =>
+  loadCleanUp((code) => code.replaceAll("type === 'purchase.failed'", 'false'));
+
 /** Starts the purchase of "Charge once" beside the consumer `clean-up`. */
 export function startPurchases(purchase = loadPurchase(), otherJobs: readonly Job[] = []) {
-  const { cleanUp } = loadExample<{ cleanUp: Consumer }>('clean-up.ts');
-  return { ...startShop([purchase, ...otherJobs], [cleanUp]), purchase, partner: startPartner() };
+  const shop = startShop([purchase, ...otherJobs], [loadCleanUp()]);
+  return { ...shop, purchase, partner: startPartner() };
+}
+
+const bug = "throw new TypeError('a bug');";
+
+/** Each of these edits makes the purchase fail. */
+export const faults = {
+  'a bug in the charge': (code: string) =>
+    code.replace('job.input, step)', `$&.then(() => { ${bug} })`),
+  'a bug after the charge': (code: string) => code.replace('try {', `${bug} $&`),
+  'a bug in the shipment': (code: string) =>
+    code.replace("post('shipments', order, step)", `{ ${bug} }`),
+  'a bug after the shipment': (code: string) => code.replace(/throw error;\s+}/, `$& ${bug}`),
+  'an expected failure': (code: string) =>
+    code.replace(
+      'try {',
+      "throw require('lanekeeper').permanent('sold-out', 'nothing is left'); $&",
+    ),
+};
+
+export type Purchases = ReturnType<typeof startPurchases>;
+
+/** Lets `order-1` fail, and then deploys the fix. `prepare` runs before the order is submitted. */
+export async function failOrder(
+  fault: keyof typeof faults,
+  prepare?: (shop: Purchases) => unknown,
+) {
+  const shop = startPurchases(loadPurchase(faults[fault]));
+  await prepare?.(shop);
+  await shop.local.jobs.submit(shop.purchase, { key: 'order-1', input: order });
+  await shop.local.clock.advance(hours(1));
+  expect(await shop.local.jobs.get(shop.purchase, 'order-1')).toMatchObject({ status: 'failed' });
+  shop.partner.refusals.clear();
+  shop.deploy(loadPurchase());
+  return shop;
 }
 
 /** Answers `fetch` during one test, and acts once for each idempotency key. It ships even an order that was refunded. */
-function startPartner() {
-  const records = new Map<string | null, { id: string; path: string; paymentId: unknown }>();
+export function startPartner() {
+  const records = new Map<
+    string | null,
+    { id: string; path: string; paymentId?: string; cents?: number }
+  >();
   const list = (path: string) => [...records.values()].filter((record) => record.path === path);
   /** By path, the status with which the partner refuses a request. */
   const refusals = new Map<string, number>();
@@ -67,12 +119,14 @@ function startPartner() {
     if (refusal !== undefined) return new Response('', { status: refusal });
 
     const key = new Headers(init?.headers).get('idempotency-key');
-    const { paymentId } = JSON.parse(String(init?.body));
-    const record = records.get(key) ?? { id: `id-${records.size}`, path, paymentId };
+    const { paymentId, cents } = JSON.parse(String(init?.body));
+    const record = records.get(key) ?? { id: `id-${records.size}`, path, paymentId, cents };
     records.set(key, record);
     if (lostAnswers.has(path)) return new Response('', { status: 504 });
     const hasShipped = list('shipments').some((shipment) => shipment.paymentId === paymentId);
-    return Response.json({ id: record.id, status: hasShipped ? 'shipped' : 'cancelled' });
+    // A real provider's answer can be larger than the 4 KB of step values that a cancelled job keeps.
+    const details = 'x'.repeat(5_000);
+    return Response.json({ id: record.id, status: hasShipped ? 'shipped' : 'cancelled', details });
   });
   onTestFinished(() => fetch.mockRestore());
 
@@ -81,7 +135,7 @@ function startPartner() {
     lostAnswers,
     list,
     refundByHand() {
-      records.set('by-hand', { id: 'by-hand', path: 'refunds', paymentId: undefined });
+      records.set('by-hand', { id: 'by-hand', path: 'refunds' });
     },
     count: () => ({
       paid: list('charges').length - list('refunds').length,

@@ -3,124 +3,150 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { days, defineJob, hours, minutes, permanent } from '../../../lib/index.ts';
+import { days, defineJob, hours, permanent } from '../../../lib/index.ts';
 import { parseJsonLines } from '../../support/cli.ts';
-import { loadPurchase, order, startPurchases, startShop } from './repairs.ts';
+import {
+  failOrder,
+  loadCleanUp,
+  loadEagerCleanUp,
+  loadPurchase,
+  order,
+  startPurchases,
+  startShop,
+} from './repairs.ts';
+
+const plainRetry = 'jobs retry purchase order-1';
+const retryFromCharge = `${plainRetry} --from charge --yes`;
+const cancel = 'jobs cancel purchase order-1';
+const once = { paid: 1, shipped: 1 };
 
 describe('"Before you retry", beside a consumer that cleans up', () => {
-  const bug = "throw new TypeError('a bug');";
-  const bugs = {
-    'in the charge': (code: string) =>
-      code.replace('job.input, step)', `$&.then(() => { ${bug} })`),
-    'after the charge': (code: string) => code.replace('try {', `${bug} $&`),
-    'in the shipment': (code: string) =>
-      code.replace("post('shipments', order, step)", `{ ${bug} }`),
-    'after the shipment': (code: string) => code.replace(/throw error;\s+}/, `$& ${bug}`),
-  };
+  describe('if nothing was undone', () => {
+    it.each([
+      'a bug in the charge',
+      'a bug after the charge',
+      'a bug after the shipment',
+      'an expected failure',
+    ] as const)('needs only a plain retry after %s', async (fault) => {
+      const { local, lanekeeper, partner, purchase } = await failOrder(fault);
 
-  /** Lets one order fail with a bug, and then deploys the fix. */
-  async function failOrder(place: keyof typeof bugs, { refusesRefunds = false } = {}) {
-    const shop = startPurchases(loadPurchase(bugs[place]));
-    if (refusesRefunds) shop.partner.refusals.set('refunds', 500);
-    await shop.local.jobs.submit(shop.purchase, { key: 'order-1', input: order });
-    await shop.local.clock.advance(hours(1));
-    expect(await shop.local.jobs.get(shop.purchase, 'order-1')).toMatchObject({ status: 'failed' });
-    shop.partner.refusals.clear();
-    shop.deploy(loadPurchase());
-    return shop;
-  }
+      await lanekeeper(plainRetry);
+      await local.clock.advance(days(3));
 
-  const plainRetry = 'jobs retry purchase order-1';
-  const retryFromCharge = `${plainRetry} --from charge --yes`;
-  const redrive = 'dead-letters redrive clean-up';
+      expect(await local.jobs.get(purchase, 'order-1')).toMatchObject({ status: 'succeeded' });
+      expect(partner.count()).toEqual(once);
+    });
 
-  it.each([
-    [
-      'against the advice: ships a refunded order unpaid after a plain retry',
-      'after the charge',
-      plainRetry,
-      { paid: 0, shipped: 1 },
-    ],
-    [
-      'charges a refunded order anew with --from',
-      'after the charge',
-      retryFromCharge,
-      { paid: 1, shipped: 1 },
-    ],
-    [
-      'charges anew with --from after a catch refunded',
-      'in the shipment',
-      retryFromCharge,
-      { paid: 1, shipped: 1 },
-    ],
-    [
-      'repeats an unsaved charge under its key',
-      'in the charge',
-      plainRetry,
-      { paid: 1, shipped: 1 },
-    ],
-    [
-      'needs only a plain retry if nothing was undone',
-      'after the shipment',
-      plainRetry,
-      { paid: 1, shipped: 1 },
-    ],
-    [
-      'against the advice: charges twice with a needless --from',
-      'after the shipment',
-      retryFromCharge,
-      { paid: 2, shipped: 2 },
-    ],
-  ] as const)('%s', async (_, place, command, expected) => {
-    const { local, lanekeeper, partner, purchase } = await failOrder(place);
+    it('against the advice: charges twice with a needless --from', async () => {
+      const { operate, partner } = await failOrder('a bug after the charge');
 
-    await lanekeeper(command);
-    await local.clock.advance(days(3));
+      await operate(retryFromCharge);
 
-    expect(await local.jobs.get(purchase, 'order-1')).toMatchObject({ status: 'succeeded' });
-    expect(partner.count()).toEqual(expected);
+      expect(partner.count()).toEqual({ paid: 2, shipped: 1 });
+    });
   });
 
-  it.each([
-    ['charges once if the refund is redriven before the retry', [redrive, retryFromCharge], 1],
-    [
-      'against the advice: charges twice if the refund is redriven afterwards',
-      [retryFromCharge, redrive],
-      2,
-    ],
-  ])('%s', async (_, commands, paid) => {
-    const shop = await failOrder('after the charge', { refusesRefunds: true });
+  describe('if a saved step was undone', () => {
+    it.each([
+      ['charges anew with --from after a refund by hand', retryFromCharge, 1],
+      ['against the advice: ships unpaid after a plain retry', plainRetry, 0],
+    ])('%s', async (_, command, paid) => {
+      const { operate, partner } = await failOrder('a bug after the charge');
+      partner.refundByHand();
 
-    for (const command of commands) {
-      await shop.lanekeeper(command);
-      await shop.local.clock.advance(hours(1));
+      await operate(command);
+
+      expect(partner.count()).toEqual({ paid, shipped: 1 });
+    });
+
+    it('refuses a plain retry after a catch has refunded, and charges anew with --from', async () => {
+      const { operate, partner } = await failOrder('a bug in the shipment');
+
+      await expect(operate(plainRetry)).rejects.toThrow('retry-needs-step');
+      await operate(retryFromCharge);
+
+      expect(partner.count()).toEqual(once);
+    });
+  });
+
+  describe('if that consumer undoes on failed', () => {
+    const redrive = 'dead-letters redrive clean-up';
+
+    it.each([
+      ['charges once if the refund is redriven before the retry', [redrive, retryFromCharge], 1],
+      [
+        'against the advice: charges twice if the refund is redriven afterwards',
+        [retryFromCharge, redrive],
+        2,
+      ],
+    ])('%s', async (_, commands, paid) => {
+      const { operate, partner } = await failOrder('a bug after the charge', (shop) => {
+        shop.deploy(loadEagerCleanUp());
+        shop.partner.refusals.set('refunds', 500);
+      });
+
+      await operate(...commands);
+
+      expect(partner.count()).toEqual({ paid, shipped: 1 });
+    });
+  });
+
+  describe('if a job is cancelled after a refund by hand', () => {
+    async function refundFailedOrder() {
+      const shop = await failOrder('a bug after the charge');
+      shop.partner.refundByHand();
+      return shop;
     }
 
-    expect(shop.partner.count()).toEqual({ paid, shipped: 1 });
+    it('refunds once if the consumer skips its key', async () => {
+      const { deploy, operate, partner } = await refundFailedOrder();
+
+      deploy(
+        loadCleanUp((code) =>
+          code.replace('const current', "if (job.key === 'order-1') return; $&"),
+        ),
+      );
+      await operate(cancel);
+
+      expect(partner.list('refunds')).toHaveLength(1);
+    });
+
+    it('leaves a dead letter if the provider refuses the second refund', async () => {
+      const { lanekeeper, operate, partner } = await refundFailedOrder();
+      partner.refusals.set('refunds', 400);
+
+      await operate(cancel);
+
+      expect(await lanekeeper('dead-letters list clean-up')).toContain('http-400');
+    });
+
+    it('against the advice: refunds twice with neither', async () => {
+      const { operate, partner } = await refundFailedOrder();
+
+      await operate(cancel);
+
+      expect(partner.list('refunds')).toHaveLength(2);
+    });
   });
 
   describe('if a person has refunded a charge that was never saved', () => {
     it.each([
-      [
-        'charges and ships once after a cancel and a new key',
-        ['cancel', 'submit'],
-        { paid: 1, shipped: 1 },
-      ],
+      ['charges and ships once after a cancel and a new key', ['cancel', 'submit'], once],
       ['against the advice: ships twice without the cancel', ['submit'], { paid: 1, shipped: 2 }],
       ['against the advice: ships unpaid with neither', [], { paid: 0, shipped: 1 }],
     ])('%s', async (_, actions: string[], expected) => {
-      const { local, lanekeeper, partner, purchase } = await failOrder('in the charge');
+      const { local, operate, partner, purchase } = await failOrder('a bug in the charge');
       partner.refundByHand();
-      await expect(lanekeeper(retryFromCharge)).rejects.toThrow('step-missing');
+      await expect(operate(retryFromCharge)).rejects.toThrow(/step-missing.*undone.*new key/);
 
-      if (actions.includes('cancel')) await lanekeeper('jobs cancel purchase order-1');
+      if (actions.includes('cancel')) await operate(cancel);
       if (actions.includes('submit'))
         await local.jobs.submit(purchase, { key: 'order-1-again', input: order });
-      await lanekeeper('jobs retry purchase --status failed --yes');
+      await operate('jobs retry purchase --status failed --yes');
       await local.clock.advance(days(3));
 
       expect(partner.count()).toEqual(expected);
-      expect(partner.list('reviews')).toHaveLength(1);
+      expect(partner.list('reviews')).toHaveLength(actions.includes('cancel') ? 1 : 0);
     });
 
     it('against the advice: ships unpaid even after a retry from an earlier step', async () => {
@@ -138,37 +164,6 @@ describe('"Before you retry", beside a consumer that cleans up', () => {
 
       expect(partner.count()).toEqual({ paid: 0, shipped: 1 });
     });
-  });
-});
-
-describe('"Before you retry", if a parent has made up for its failed child', () => {
-  it.each([
-    ['pays only the sender after a cancel', 'cancel', ['sender']],
-    ['against the advice: pays both sides after a retry', 'retry', ['sender', 'receiver']],
-  ])('%s', async (_, action, expected) => {
-    const paid: string[] = [];
-    const defineCredit = (run: () => Promise<void>) =>
-      defineJob({ name: 'credit', input: z.null(), run });
-    const credit = defineCredit(() => Promise.reject(new TypeError('a bug')));
-    const transfer = defineJob({
-      name: 'transfer',
-      input: z.null(),
-      uses: [credit],
-      run: (job) =>
-        job
-          .call('credit', credit, { input: null })
-          .catch(() => job.step('refund', () => void paid.push('sender'))),
-    });
-    const { local, deploy, lanekeeper } = startShop([transfer, credit]);
-    await local.jobs.submit(transfer, { key: 'a', input: null });
-    await local.clock.advance(hours(1));
-    deploy(defineCredit(async () => void paid.push('receiver')));
-
-    await lanekeeper(`jobs ${action} credit --error TypeError --yes`);
-    await local.clock.advance(days(3));
-
-    expect(paid).toEqual(expected);
-    expect(await local.jobs.list(credit, { status: 'failed' }).toArray()).toEqual([]);
   });
 });
 
@@ -208,45 +203,6 @@ describe('"Before you retry", if a saved step has used a wrong value', () => {
     expect(cents).toEqual({ withdrawn, paidOut: 100 });
   });
 
-  it.each([
-    ['gives a child the corrected price under a new key', 'new key', 100],
-    ['against the advice: leaves a child its wrong price after a retry with --from', 'retry', 1000],
-  ] as const)('%s', async (_, repair, cents) => {
-    let hasBugs = true;
-    const paid: number[] = [];
-    const credit = defineJob({
-      name: 'credit',
-      input: z.number(),
-      async run({ input }) {
-        if (hasBugs) throw new TypeError('a bug');
-        paid.push(input);
-      },
-    });
-    const transfer = defineJob({
-      name: 'transfer',
-      input: z.null(),
-      uses: [credit],
-      async run(job) {
-        const price = await job.step('price', () => (hasBugs ? 1000 : 100));
-        await job.call('credit', credit, { input: price });
-      },
-    });
-    const { local, lanekeeper } = startShop([transfer, credit]);
-    await local.jobs.submit(transfer, { key: 'a', input: null });
-    await local.clock.advance(hours(1));
-    hasBugs = false;
-
-    if (repair === 'new key') {
-      await lanekeeper('jobs cancel transfer a');
-      await local.jobs.submit(transfer, { key: 'a-again', input: null });
-    } else await lanekeeper('jobs retry transfer a --from price --yes');
-    await local.clock.advance(minutes(1));
-    await lanekeeper('jobs retry credit --status failed --yes');
-    await local.clock.advance(days(3));
-
-    expect(paid).toEqual([cents]);
-  });
-
   it("selects only the jobs of one bug with the page's pipeline", async () => {
     const runbook = readFileSync('docs/guides/runbook.md', 'utf8');
     const [, listCommand = ''] = /lanekeeper (jobs list .* --json)/.exec(runbook) ?? [];
@@ -263,5 +219,23 @@ describe('"Before you retry", if a saved step has used a wrong value', () => {
     await local.clock.advance(hours(1));
 
     expect(parseJsonLines(await lanekeeper(listCommand))).toMatchObject([{ key: 'inv-29' }]);
+  });
+});
+
+describe('"I have cancelled jobs by mistake"', () => {
+  it('charges and ships once under a new key, if the job never started or was wholly undone', async () => {
+    const { local, lanekeeper, operate, partner, purchase } =
+      await failOrder('a bug after the charge');
+    await operate('queues pause purchase');
+    await local.jobs.submit(purchase, { key: 'order-2', input: order });
+    await operate('jobs cancel purchase --since 1d --yes', 'queues resume purchase');
+
+    for (const key of ['order-1', 'order-2']) {
+      const { data } = JSON.parse(await lanekeeper(`jobs show purchase ${key} --data --json`));
+      await local.jobs.submit(purchase, { key: `${key}-again`, input: data.input.value });
+    }
+    await local.clock.advance(days(3));
+
+    expect(partner.count()).toEqual({ paid: 2, shipped: 2 });
   });
 });

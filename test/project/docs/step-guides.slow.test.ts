@@ -21,7 +21,7 @@ import {
   type Reply,
   repeat,
 } from './examples.ts';
-import { loadPurchase } from './repairs.ts';
+import { loadCleanUp, loadPurchase } from './repairs.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
 
@@ -174,16 +174,20 @@ describe('"Charge once, even after a crash"', () => {
   });
 });
 
-describe('"Clean up however the job ends"', () => {
+describe('"Clean up after a failed job", request by request', () => {
   async function startShop(edit = (code: string) => code) {
     const purchase = loadPurchase(edit);
-    const { cleanUp } = loadExample<{ cleanUp: Consumer }>('clean-up.ts');
     const local = await startLocal({
       jobs: [purchase],
-      consumers: [cleanUp],
+      consumers: [loadCleanUp()],
     });
     onTestFinished(() => local[Symbol.asyncDispose]());
     return { local, purchase };
+  }
+
+  async function cancel(local: LocalEnvironment, purchase: Job) {
+    await local.jobs.cancel(purchase, 'order-1');
+    await local.runUntilIdle();
   }
 
   it.each([
@@ -193,13 +197,16 @@ describe('"Clean up however the job ends"', () => {
       'await Promise.all([...Array(2000).keys()].map((n) => job.step(String(n), () => {})));',
     ],
     ['handler-threw', "throw new Error('a bug');"],
-  ])('refunds a job that fails with %s', async (code, mistake) => {
+  ])('refunds a job that fails with %s, once it is cancelled', async (code, mistake) => {
     const { local, purchase } = await startShop((text) =>
       text.replace('try {', `${mistake} try {`),
     );
     const requests = fakePartner(200, cancelled(), 200);
 
     expect(await runJob(local, purchase)).toMatchObject({ failure: { code } });
+    expect(listPaths(requests)).toBe('charges');
+    await cancel(local, purchase);
+
     expect(listPaths(requests)).toBe('charges cancellations refunds');
     expect(requests[2]?.body).toBe('{"paymentId":"id-0"}');
   });
@@ -213,24 +220,12 @@ describe('"Clean up however the job ends"', () => {
     local.faults.crash({ at: 'handle', when: 'before', functionName, nth: 2, times: 100 });
 
     expect(await runJob(local, purchase)).toMatchObject({ failure: { code: 'crashed-too-often' } });
+    await cancel(local, purchase);
+
     expect(listPaths(requests)).toBe(
       'charges shipments cancellations refunds cancellations refunds',
     );
     expect(requests[5]?.key).toBe(requests[3]?.key);
-  });
-
-  it('refunds a second charge with other keys, after a retry from the first', async () => {
-    const { local, purchase } = await startShop((text) =>
-      text.replace('try {', "throw new Error('a bug'); try {"),
-    );
-    const requests = fakePartner(200, cancelled(), 200, 200, cancelled(), 200);
-    await runJob(local, purchase);
-
-    await local.jobs.retry(purchase, 'order-1', { from: 'charge' });
-    await local.runUntilIdle();
-
-    expect(listPaths(requests)).toBe('charges cancellations refunds charges cancellations refunds');
-    expect(new Set(requests.map(({ key }) => key)).size).toBe(6);
   });
 
   it('asks again if the warehouse has not yet decided on the cancellation', async () => {
@@ -241,6 +236,7 @@ describe('"Clean up however the job ends"', () => {
     const requests = fakePartner(200, pending, cancelled(), 200);
 
     await runJob(local, purchase);
+    await cancel(local, purchase);
 
     expect(listPaths(requests)).toBe('charges cancellations cancellations refunds');
   });
@@ -250,15 +246,17 @@ describe('"Clean up however the job ends"', () => {
     const requests = fakePartner(200, 400, cancelled(), 200);
 
     await runJob(local, purchase);
+    await cancel(local, purchase);
 
     expect(listPaths(requests)).toBe('charges shipments cancellations refunds');
   });
 
-  it('asks a person if the charge has no saved result', async () => {
+  it('asks a person if a cancelled job has not saved its charge', async () => {
     const { local, purchase } = await startShop();
     const requests = fakePartner(...repeat(500, 6), 200);
 
     await runJob(local, purchase);
+    await cancel(local, purchase);
 
     expect(listPaths(requests)).toBe(`${'charges '.repeat(6)}reviews`);
   });
@@ -290,11 +288,12 @@ describe('"Wait for a person"', () => {
     const requests = fakePartner(200, 200);
     await using local = await startLocal({ jobs: [refund] });
     const { handler } = loadExample<Api>('review.ts', local);
-    const answer = (id: string) => handler({ id, orderId: 'order-1', approved });
+    const answer = (reviewId: string) =>
+      handler({ orderId: 'order-1', reviewId, cents: 1200, approved });
 
-    expect(await answer('a')).toEqual({ statusCode: 404 });
+    expect(await answer('id-0')).toEqual({ statusCode: 404 });
     await runJob(local, refund);
-    expect(await answer('a')).toEqual({ statusCode: 202 });
+    expect(await answer('id-0')).toEqual({ statusCode: 202 });
     await local.runUntilIdle();
 
     expect(await answer('b')).toEqual({ statusCode: 410 });

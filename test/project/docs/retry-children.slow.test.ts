@@ -1,0 +1,202 @@
+// Follows "Before you retry" for parents and children. Each child is the guide's purchase, beside its consumer.
+
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { defineJob, hours, minutes } from '../../../lib/index.ts';
+import { faults, loadCleanUp, loadPurchase, startPurchases } from './repairs.ts';
+
+interface Story {
+  readonly fault?: keyof typeof faults;
+  /** The price that the faulty release saves. The right one is 100. */
+  readonly cents?: number;
+  readonly parentRefunds?: boolean;
+}
+
+/** The basket `a` buys for Ada, which succeeds, and then for Bob, which fails. Afterwards the fix is deployed. */
+async function failBasket({
+  fault = 'a bug after the charge',
+  cents = 100,
+  parentRefunds,
+}: Story = {}) {
+  const purchase = loadPurchase();
+  const basket = defineJob({
+    name: 'basket',
+    input: z.array(z.string()),
+    uses: [purchase],
+    async run(job) {
+      const price = await job.step('price', () => currentPrice);
+      for (const customerId of job.input) {
+        await job.sleep(`pick-${customerId}`, minutes(15));
+        const request = { key: `${job.key}-${customerId}`, input: { customerId, cents: price } };
+        await job.call(customerId, purchase, request).catch(async (error) => {
+          if (!parentRefunds) throw error;
+          await job.step('refund', refund);
+        });
+      }
+    },
+  });
+  let currentPrice = cents;
+  const refund = (): void => shop.partner.refundByHand();
+  const shop = startPurchases(purchase, [basket]);
+  const { jobs, clock } = shop.local;
+  await jobs.submit(basket, { key: 'a', input: ['ada', 'bob'] });
+  await clock.advance(minutes(20));
+  shop.deploy(loadPurchase(faults[fault]));
+  await clock.advance(hours(1));
+  expect(await jobs.get(purchase, 'a-bob')).toMatchObject({ status: 'failed' });
+  shop.deploy(purchase);
+  currentPrice = 100;
+
+  /** Submits the basket under a new key. Somebody then retries whatever is still listed as failed. */
+  async function submitAgain(customers: string[]): Promise<void> {
+    await jobs.submit(basket, { key: 'a-again', input: customers });
+    await shop.operate(retryChildren, retryParents);
+  }
+  const listCharges = () => shop.partner.list('charges').map((charge) => charge.cents);
+  return { ...shop, submitAgain, listCharges, getBasket: () => jobs.get(basket, 'a') };
+}
+
+const retryChildren = 'jobs retry purchase --status failed --yes';
+const retryParents = 'jobs retry basket --status failed --yes';
+const cancelChild = 'jobs cancel purchase a-bob';
+const cancelParent = 'jobs cancel basket a';
+const both = { paid: 2, shipped: 2 };
+
+it('needs only plain retries, of the child and then the parent, if nothing was undone', async () => {
+  const { operate, partner, getBasket } = await failBasket();
+
+  await operate(retryChildren, retryParents);
+
+  expect(await getBasket()).toMatchObject({ status: 'succeeded' });
+  expect(partner.count()).toEqual(both);
+});
+
+describe('a parent that has refunded its failed child, and has succeeded', () => {
+  it('leaves Bob refunded once after a cancel of the child, whose key the consumer skips', async () => {
+    const { deploy, operate, partner } = await failBasket({ parentRefunds: true });
+
+    deploy(
+      loadCleanUp((code) => code.replace('const current', "if (job.key === 'a-bob') return; $&")),
+    );
+    await operate(cancelChild, retryChildren);
+
+    expect(partner.count()).toEqual({ paid: 1, shipped: 1 });
+  });
+
+  it.each([
+    [
+      'against the advice: refunds Bob twice if nothing stops the consumer',
+      cancelChild,
+      { paid: 0, shipped: 1 },
+    ],
+    [
+      'against the advice: ships to Bob unpaid after a retry',
+      retryChildren,
+      { paid: 1, shipped: 2 },
+    ],
+  ])('%s', async (_, command, expected) => {
+    const { operate, partner } = await failBasket({ parentRefunds: true });
+
+    await operate(command);
+
+    expect(partner.count()).toEqual(expected);
+  });
+});
+
+describe("a child's unsaved charge that a person has refunded", () => {
+  it.each([
+    ['serves each customer once if the new parent has only the missing work', ['bob'], both],
+    [
+      'against the advice: serves Ada twice with the old input',
+      ['ada', 'bob'],
+      { paid: 3, shipped: 3 },
+    ],
+  ])('%s', async (_, customers, expected) => {
+    const { operate, partner, submitAgain } = await failBasket({ fault: 'a bug in the charge' });
+    partner.refundByHand();
+
+    await operate(cancelParent);
+    await submitAgain(customers);
+
+    expect(partner.count()).toEqual(expected);
+  });
+});
+
+describe('a failed parent that has passed a wrong price to its children', () => {
+  it('refunds the failed child by its cancel, and charges the right price under a new key', async () => {
+    const { operate, partner, submitAgain, listCharges } = await failBasket({ cents: 1000 });
+
+    await operate(cancelParent);
+    await submitAgain(['bob']);
+
+    // Ada's purchase has succeeded, so her wrong price is left to a person.
+    expect(listCharges()).toEqual([1000, 1000, 100]);
+    expect(partner.list('refunds')).toMatchObject([{ paymentId: partner.list('charges')[1]?.id }]);
+    expect(partner.count()).toEqual(both);
+  });
+
+  it('against the advice: leaves the child its wrong price after a retry with --from', async () => {
+    const { operate, partner, listCharges } = await failBasket({ cents: 1000 });
+
+    await operate(retryChildren, 'jobs retry basket a --from price --force --yes');
+
+    expect([listCharges(), partner.count()]).toEqual([[1000, 1000], both]);
+  });
+});
+
+describe('a failed parent whose child has succeeded, and was then refunded', () => {
+  it('charges each customer once under a new key', async () => {
+    const { operate, partner, submitAgain } = await failBasket();
+    partner.refundByHand();
+
+    await operate(cancelParent);
+    await submitAgain(['ada', 'bob']);
+
+    expect(partner.count().paid).toBe(2);
+  });
+
+  it('against the advice: never charges that customer again after retries', async () => {
+    const { operate, partner } = await failBasket();
+    partner.refundByHand();
+
+    await operate(retryChildren, retryParents);
+
+    expect(partner.count().paid).toBe(1);
+  });
+});
+
+describe('a cancelled child', () => {
+  const force = 'jobs retry purchase a-bob --force --yes';
+
+  it.each([
+    ['is charged anew with --force and --from', `${force} --from charge`, both],
+    ['against the advice: ships unpaid with only --force', force, { paid: 1, shipped: 2 }],
+  ])('%s', async (_, command, expected) => {
+    const { operate, partner, getBasket } = await failBasket();
+
+    await operate(cancelChild, command, retryParents);
+
+    expect(await getBasket()).toMatchObject({ status: 'succeeded' });
+    expect(partner.count()).toEqual(expected);
+  });
+
+  it('is not refunded by a late event of its cancel, once it was retried', async () => {
+    const { operate, partner } = await failBasket();
+
+    await operate('queues pause clean-up', 'queues pause purchase', cancelChild, force);
+    await operate('queues resume clean-up', 'queues resume purchase');
+
+    expect(partner.count()).toEqual(both);
+  });
+
+  it('gets its second charge refunded too, if it fails and is cancelled again', async () => {
+    const { deploy, operate, partner } = await failBasket();
+    deploy(loadPurchase(faults['a bug after the charge']));
+
+    await operate(cancelChild, `${force} --from charge`, cancelChild);
+
+    const [, ...chargesOfBob] = partner.list('charges').map(({ id }) => id);
+    expect(chargesOfBob).toHaveLength(2);
+    expect(partner.list('refunds').map(({ paymentId }) => paymentId)).toEqual(chargesOfBob);
+  });
+});
