@@ -35,7 +35,7 @@ export interface ChildSteps<in Used = never> {
    * If `run` returns without having awaited the call, the job still waits, and the error counts as one of `run`.
    *
    * To recover from `child-failed`, retry the failed children, and then this job. Each keeps its saved steps, so if any
-   * work was undone, or this job has made up for a child, first read "Before you retry" in the runbook.
+   * work was undone, or this job has made up for a child, first read the guide "Repair failed jobs".
    *
    * @throws Failure `child-failed` once all have finished, if one failed or was cancelled and `allowFailures` is not
    * set. `child-in-parent-group` for a child that would wait behind this job or one of its ancestors in a group.

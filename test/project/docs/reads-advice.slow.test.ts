@@ -31,7 +31,7 @@ async function pay(local: LocalEnvironment, ...eventIds: readonly string[]) {
 describe('two jobs that store a value and then send it, beside payments', () => {
   /** Makes the page's changes to its job `revalue`. */
   function loadRevalue(announce: unknown, readsInStep: boolean): Job {
-    const page = readFileSync('docs/guides/use-a-table.md', 'utf8');
+    const page = readFileSync('docs/guides/read-and-change-a-row.md', 'utf8');
     const [submission] = /\{ submit: announce[^`]+/.exec(page) ?? [];
     const edit = (code: string) =>
       `import { announce } from './announce.ts'; ${code}`

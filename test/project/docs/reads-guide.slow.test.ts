@@ -199,7 +199,7 @@ it.each(['pay-out-all.ts', 'revalue.ts'])(
 );
 
 describe('the condition for a default that was never stored', () => {
-  const page = readFileSync('docs/guides/use-a-table.md', 'utf8');
+  const page = readFileSync('docs/guides/read-and-change-a-row.md', 'utf8');
   const [condition] = /when: \[\{ paidOut[^`]+/.exec(page) ?? [];
   const job = loadJob('revalue.ts', [
     [/set: .*/, `set: { cents: 0, paidOut: wallet.paidOut + 10 }, ${condition} }]`],

@@ -1,4 +1,4 @@
-// Each story runs with the runbook's advice, and with the shortcuts that show why the advice is needed.
+// Each story runs with the advice of "Repair failed jobs", and with the shortcuts that show why the advice is needed.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -204,8 +204,8 @@ describe('"Before you retry", if a saved step has used a wrong value', () => {
   });
 
   it("selects only the jobs of one bug with the page's pipeline", async () => {
-    const runbook = readFileSync('docs/guides/runbook.md', 'utf8');
-    const [, listCommand = ''] = /lanekeeper (jobs list .* --json)/.exec(runbook) ?? [];
+    const page = readFileSync('docs/guides/repair-failed-jobs.md', 'utf8');
+    const [, listCommand = ''] = /lanekeeper (jobs list .* --json)/.exec(page) ?? [];
     const invoice = defineJob({
       name: 'invoice',
       input: z.string(),
