@@ -51,11 +51,11 @@ describe('"Stages"', () => {
     const config = writeProject(files);
 
     const { app } = loadExample<{ app: cdk.App }>('stages.ts', {
-      edit: (code) =>
-        code
-          .replace('new App()', "require('app')")
-          .replace('lanekeeper.config.ts', config)
-          .replace('functionDefaults: {', `$& bundling: ${JSON.stringify(bundling)},`),
+      edits: [
+        ['new App()', "require('app')"],
+        ['lanekeeper.config.ts', config],
+        ['functionDefaults: {', `$& bundling: ${JSON.stringify(bundling)},`],
+      ],
       packages: {
         app: createBundlingApp(config),
         'aws-cdk-lib': cdk,

@@ -12,7 +12,7 @@ describe('the handler of "Your first handler"', () => {
   });
 
   loadExample('ship-orders.test.mts', {
-    edit: (code) => code.replace('./ship-orders.mjs', './ship-orders.mts'),
+    edits: [['./ship-orders.mjs', './ship-orders.mts']],
     packages: { '@aws-sdk/client-sqs': sqs, '@middy/core': middy, 'lanekeeper/worker': worker },
   });
 });

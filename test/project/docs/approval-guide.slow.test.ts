@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { days, hours, type Job } from '../../../lib/index.ts';
-import { loadExample } from './examples.ts';
+import { type Edit, loadExample } from './examples.ts';
 import { startPartner, startShop } from './repairs.ts';
 
 /** Asks for a refund of 10 cents. The bank refuses to pay until the first retry. */
-async function startRefund(edit = (code: string) => code) {
-  const { refund } = loadExample<{ refund: Job }>('refund-request.ts', { edit });
+async function startRefund(...edits: readonly Edit[]) {
+  const { refund } = loadExample<{ refund: Job }>('refund-request.ts', { edits });
   const { local, lanekeeper } = startShop([refund]);
   const { handler } = loadExample<{ handler(request: object): Promise<unknown> }>(
     'review.ts',
@@ -61,9 +61,7 @@ describe('"Check that an answer belongs to its question"', () => {
   });
 
   it('against the advice: pays 100 without an answer if the job takes any approval', async () => {
-    const { answer, retry, listPaid } = await startRefund((code) =>
-      code.replaceAll(/answer\.[\w.]+ !== [\w.]+/g, 'false'),
-    );
+    const { answer, retry, listPaid } = await startRefund([/answer\.[\w.]+ !== [\w.]+/g, 'false']);
     await answer('first', true);
 
     await retry({ from: 'ask', input });

@@ -10,16 +10,20 @@ import {
   toTemplate,
   withConfig,
 } from '../../infra/stacks.ts';
-import { loadExample } from './examples.ts';
+import { type Edit, examples, loadExample } from './examples.ts';
+
+const replaceEntries: Edit = [/functions\/[\w/]+\.ts/g, entry];
 
 /** Synthesizes without bundling. By default, one job stands in for the reader's config, and one file for the entries. */
 function synthesizeExample(
   name: string,
   config: Config = { jobs: [defineEmptyJob('invoice', { timeout: minutes(2) })] },
 ) {
+  const hasEntry = examples.some(
+    (example) => example.name === name && /\bentry:/.test(example.code),
+  );
   const { stack } = loadExample<{ stack: cdk.Stack }>(name, {
-    edit: (code) =>
-      code.replace('new App()', "require('app')").replaceAll(/functions\/[\w/]+\.ts/g, entry),
+    edits: [['new App()', "require('app')"], ...(hasEntry ? [replaceEntries] : [])],
     packages: {
       app: createApp(),
       'aws-cdk-lib': cdk,

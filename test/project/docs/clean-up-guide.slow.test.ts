@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { days, seconds } from '../../../lib/index.ts';
+import type { Edit } from './examples.ts';
 import {
   failOrder,
   faults,
@@ -81,10 +82,9 @@ describe('"Clean up after a failed job"', () => {
   });
 
   it("against the advice: can only ask a person if the charge has saved the provider's whole answer", async () => {
-    const saveAll = (code: string) =>
-      faults['a bug after the charge'](code).replace('.then(Payment.parse)', '');
+    const saveAll: Edit = ['.then(Payment.parse)', ''];
     const { operate, partner } = await failOrder('a bug after the charge', (shop) =>
-      shop.deploy(loadPurchase(saveAll)),
+      shop.deploy(loadPurchase(faults['a bug after the charge'], saveAll)),
     );
 
     await operate(cancel);

@@ -18,19 +18,25 @@ export const examples = pages.flatMap((page) =>
   ),
 );
 
+/** The arguments of `String.replace`: only the first match in a file changes, unless `from` has the flag `g`. */
+export type Edit = readonly [from: string | RegExp, to: string];
+
 interface LoadOptions {
   /** What `onAws()` returns. */
   readonly backend?: lanekeeper.Backend;
-  /** A change that the page tells the reader to make. */
-  readonly edit?: (code: string) => string;
+  /** Applied in order to the example and to each example that it imports. */
+  readonly edits?: readonly Edit[];
   /** Replaces imported packages. */
   readonly packages?: Readonly<Record<string, object>>;
 }
 
-/** Runs an example and returns its exports. Each call runs it anew, as each Lambda environment would. */
+/**
+ * Runs an example and returns its exports. Each call runs it anew, as each Lambda environment would.
+ * Throws if an edit matches in no file, because the test would then pass or fail on the unchanged example.
+ */
 export function loadExample<Exports>(name: string, options: LoadOptions = {}): Exports {
-  const source = examples.find((example) => example.name === name)?.code;
-  if (source === undefined) throw new Error(`no page has an example src/${name}`);
+  const { edits = [] } = options;
+  const unmatched = new Set(edits);
   const packages: Record<string, object> = {
     lanekeeper,
     'lanekeeper/aws': {
@@ -45,12 +51,37 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
     zod,
     ...options.packages,
   };
-  const load = (path: string) => packages[path] ?? loadExample(path.replace('./', ''), options);
-  const { code } = transformSync(options.edit?.(source) ?? source, { loader: 'ts', format: 'cjs' });
-  const module = { exports: {} as Exports };
-  compileFunction(code, ['module', 'require'], { filename: `src/${name}` })(module, load);
-  return module.exports;
+
+  function applyIfMatching(code: string, edit: Edit): string {
+    if (matches(code, edit)) unmatched.delete(edit);
+    return code.replace(...edit);
+  }
+
+  function run(file: string): object {
+    const source = examples.find((example) => example.name === file)?.code;
+    if (source === undefined) throw new Error(`no page has an example src/${file}`);
+    const edited = edits.reduce(applyIfMatching, source);
+    const { code } = transformSync(edited, { loader: 'ts', format: 'cjs' });
+    const module = { exports: {} };
+    const load = (path: string) => packages[path] ?? run(path.replace('./', ''));
+    compileFunction(code, ['module', 'require'], { filename: `src/${file}` })(module, load);
+    return module.exports;
+  }
+
+  const exported = run(name);
+  const [miss] = unmatched;
+  if (miss) throw new Error(`neither src/${name} nor an example that it imports has: ${miss[0]}`);
+  return exported as Exports;
 }
+
+/** Edits code from a page that is not loaded as an example, such as a command. Throws if the edit does not match. */
+export function applyEdit(code: string, edit: Edit): string {
+  if (!matches(code, edit)) throw new Error(`found no ${edit[0]} in: ${code}`);
+  return code.replace(...edit);
+}
+
+const matches = (code: string, [from]: Edit): boolean =>
+  typeof from === 'string' ? code.includes(from) : code.search(from) >= 0;
 
 /** A status, a whole response, an error of `fetch`, or a wait that ends only when the request is aborted. */
 export type Reply = number | Response | Error | ((signal: AbortSignal) => Promise<void>);

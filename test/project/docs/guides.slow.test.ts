@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
-import { examples, loadExample } from './examples.ts';
+import { type Edit, examples, loadExample } from './examples.ts';
 import { pages } from './pages.ts';
 
 describe('a guide', () => {
@@ -29,17 +29,16 @@ describe.each(['invoice.test.ts', 'queues.test.ts', 'shipments.test.ts'])(
 
 describe('a test of a queue in "Test it"', () => {
   /** Runs the test whose title has this word, after an edit of it or of its queue. */
-  function runEdited(word: string, edit: (code: string) => string) {
+  function runEdited(word: string, edit: Edit) {
     return new Promise((resolve) => {
       const it = (title: string, test: () => Promise<void>) =>
         title.includes(word) && resolve(test());
-      loadExample('queues.test.ts', { edit, packages: { vitest: { it, expect, vi } } });
+      loadExample('queues.test.ts', { edits: [edit], packages: { vitest: { it, expect, vi } } });
     });
   }
 
   it('counts the two payments before the crash twice, if their inbox id changes with each delivery', async () => {
-    const edit = (code: string) =>
-      code.replace('body.eventId', "require('node:crypto').randomUUID()");
+    const edit: Edit = ['body.eventId', "require('node:crypto').randomUUID()"];
 
     await expect(runEdited('crash', edit)).rejects.toMatchObject({ actual: { cents: 500 } });
   });
@@ -49,7 +48,7 @@ describe('a test of a queue in "Test it"', () => {
     ['the redrive', /.*redrive\(\);/, 'to be called 2 times'],
     ['the check of the response', /.*throw httpFailure.*/, 'http-422'],
   ])('fails without %s', async (_, line, complaint) => {
-    await expect(runEdited('redrive', (code) => code.replace(line, ''))).rejects.toThrow(complaint);
+    await expect(runEdited('redrive', [line, ''])).rejects.toThrow(complaint);
   });
 });
 
@@ -68,7 +67,7 @@ describe('the simulation of "Test it"', () => {
 
   describe('after the fix', () => {
     loadExample('pay.test.ts', {
-      edit: (code) => code.replace('randomUUID()', 'job.idempotencyKey'),
+      edits: [['randomUUID()', 'job.idempotencyKey']],
     });
   });
 });

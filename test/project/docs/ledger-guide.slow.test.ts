@@ -3,11 +3,11 @@ import { days, type Json, type Queue, type Table } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { startLocalSource } from '../../support/local-source.ts';
-import { loadExample } from './examples.ts';
+import { type Edit, loadExample } from './examples.ts';
 
 type Service = { webhooks: Queue; signUps: Queue; accounts: Table; ledger: Table };
 
-const loadService = (edit = (code: string) => code) => loadExample<Service>('ledger.ts', { edit });
+const loadService = (...edits: readonly Edit[]) => loadExample<Service>('ledger.ts', { edits });
 
 const ada = { customerId: 'c-1' };
 const group = { group: 'c-1' };
@@ -165,7 +165,7 @@ describe('the ledger', () => {
 });
 
 describe('a welcome credit of 500', () => {
-  const loadWithCredit = () => loadService((code) => code.replace('default(0)', 'default(500)'));
+  const loadWithCredit = () => loadService(['default(0)', 'default(500)']);
 
   it('survives the first payment, and is not given again if the sign-up is repeated', async () => {
     await using service = startService(loadWithCredit());
@@ -201,9 +201,7 @@ describe('a welcome credit of 500', () => {
 
 describe('"Messages that come twice, late or early"', () => {
   it("rightly warns that an inbox drops a refund with its payment's id", async () => {
-    await using service = startService(
-      loadService((code) => code.replace('body.eventId', 'body.paymentId')),
-    );
+    await using service = startService(loadService(['body.eventId', 'body.paymentId']));
     await service.signUp();
 
     await service.send(paid, refunded);
@@ -214,16 +212,13 @@ describe('"Messages that come twice, late or early"', () => {
 
   it('applies an ignored event only once it has a new id', async () => {
     const deployed = { ignoresRefunds: true, suffix: '' };
-    const edit = (code: string) =>
-      code
-        .replace('const Customer', "import { deployed } from 'deployed';\n$&")
-        .replace('body.eventId', "$& + (body.type === 'refunded' ? deployed.suffix : '')")
-        .replace(
-          'const key',
-          "if (deployed.ignoresRefunds && event.type === 'refunded') return;\n$&",
-        );
+    const edits: Edit[] = [
+      ['const Customer', "import { deployed } from 'deployed';\n$&"],
+      ['body.eventId', "$& + (body.type === 'refunded' ? deployed.suffix : '')"],
+      ['const key', "if (deployed.ignoresRefunds && event.type === 'refunded') return;\n$&"],
+    ];
     await using service = startService(
-      loadExample<Service>('ledger.ts', { edit, packages: { deployed: { deployed } } }),
+      loadExample<Service>('ledger.ts', { edits, packages: { deployed: { deployed } } }),
     );
     await service.signUp();
     await service.send(paid, refunded);

@@ -6,6 +6,7 @@ import type { Queue } from '../../../lib/queues/definition.ts';
 import { contextWithoutDeadline } from '../../support/sqs-events.ts';
 import {
   connectionRefused,
+  type Edit,
   fakeServer,
   hang,
   loadExample,
@@ -20,8 +21,10 @@ const orders = [
 const payment = { eventId: 'event-1', paymentId: 'payment-1', accountId: 'account-7', cents: 500 };
 
 /** Starts the one export of an example, a queue or a handler. Its messages are all in the group `customer-7`. */
-async function startQueue(name: string, bodies: readonly Json[], edit = (code: string) => code) {
-  const [exported] = Object.values(loadExample<Record<string, Queue | SqsHandler>>(name, { edit }));
+async function startQueue(name: string, bodies: readonly Json[], ...edits: readonly Edit[]) {
+  const [exported] = Object.values(
+    loadExample<Record<string, Queue | SqsHandler>>(name, { edits }),
+  );
   if (exported === undefined) throw new Error(`src/${name} exports nothing`);
   const isHandler = typeof exported === 'function';
   const local = await startLocal(
@@ -33,7 +36,7 @@ async function startQueue(name: string, bodies: readonly Json[], edit = (code: s
 }
 
 /** Keeps a `fifoHandler` from logging its failures. */
-const silence = (code: string) => code.replace('schema:', 'observe() {}, schema:');
+const silence: Edit = ['schema:', 'observe() {}, schema:'];
 
 describe.each(['shipments.ts', 'orders.ts', 'from-loop.ts'])('the handler in %s', (name) => {
   it.each([503, 500, connectionRefused])(
@@ -85,7 +88,7 @@ describe('"Retries and dead letters"', () => {
         100,
       ),
     );
-    const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
+    const edit: Edit = [', AbortSignal.timeout(10_000)', ''];
     await using local = await startQueue('orders.ts', orders, edit);
 
     await local.clock.advance(minutes(25));
@@ -98,7 +101,7 @@ describe('"Retries and dead letters"', () => {
 
   it('blocks a group, and sends it in order once the server accepts it', async () => {
     const requests = fakeServer(422);
-    const edit = (code: string) => code.replace('schema:', "poison: 'block', schema:");
+    const edit: Edit = ['schema:', "poison: 'block', schema:"];
     await using local = await startQueue('orders.ts', orders, edit);
     await local.clock.advance(minutes(10));
     expect(requests).toHaveLength(1);
@@ -151,7 +154,7 @@ describe('"Process a stream"', () => {
   it('resumes at the record that the server refused, and starts no later one of its key', async () => {
     const requests = fakeServer(200, 503);
     type Clicks = { handler(event: object, context: object): Promise<unknown> };
-    const { handler } = loadExample<Clicks>('clicks.ts', { edit: silence });
+    const { handler } = loadExample<Clicks>('clicks.ts', { edits: [silence] });
     const Records = ['1', '2', '3'].map((sequenceNumber) => ({
       eventSource: 'aws:kinesis',
       eventID: `shardId-0:${sequenceNumber}`,

@@ -12,7 +12,7 @@ import {
   type Table,
 } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate } from '../../../lib/local/index.ts';
-import { loadExample } from './examples.ts';
+import { type Edit, loadExample } from './examples.ts';
 
 const { wallets } = loadExample<{ wallets: Table }>('wallets.ts');
 const { payments } = loadExample<{ payments: Queue }>('payments.ts');
@@ -33,13 +33,14 @@ describe('two jobs that store a value and then send it, beside payments', () => 
   function loadRevalue(announce: unknown, readsInStep: boolean): Job {
     const page = readFileSync('docs/guides/read-and-change-a-row.md', 'utf8');
     const [submission] = /\{ submit: announce[^`]+/.exec(page) ?? [];
-    const edit = (code: string) =>
-      `import { announce } from './announce.ts'; ${code}`
-        .replace('uses: [', '$&announce, ')
-        .replace('writes: [', `$&${submission}, `)
-        .replace('job.tables.get(wallets, key)', readsInStep ? "job.step('read', () => $&)" : '$&');
+    const edits: Edit[] = [
+      ['export const revalue', "import { announce } from './announce.ts'; $&"],
+      ['uses: [', '$&announce, '],
+      ['writes: [', `$&${submission}, `],
+      ['job.tables.get(wallets, key)', readsInStep ? "job.step('read', () => $&)" : '$&'],
+    ];
     const packages = { './announce.ts': { announce } };
-    return loadExample<{ revalue: Job }>('revalue.ts', { edit, packages }).revalue;
+    return loadExample<{ revalue: Job }>('revalue.ts', { edits, packages }).revalue;
   }
 
   async function simulateSends({ hasGroup, readsInStep }: typeof advice) {

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { days, type Job, type Queue, seconds, type Table } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
-import { fakeServer, loadExample } from './examples.ts';
+import { type Edit, fakeServer, loadExample } from './examples.ts';
 
 const { wallets } = loadExample<{ wallets: Table }>('wallets.ts');
 const { payments } = loadExample<{ payments: Queue }>('payments.ts');
@@ -12,17 +12,8 @@ const ada = { ownerId: 'ada' };
 const read = 'job.tables.get(wallets, key)';
 const readInStep = `job.step('read', () => ${read})`;
 
-type Edit = readonly [from: string | RegExp, to: string];
-
-function loadJob(file: string, edits: readonly Edit[] = []): Job {
-  function applyEdit(code: string, [from, to]: Edit) {
-    expect(code).toMatch(from);
-    return code.replace(from, to);
-  }
-  const edit = (code: string) =>
-    code.includes('defineJob') ? edits.reduce(applyEdit, code) : code;
-  return Object.values(loadExample<object>(file, { edit }))[0];
-}
+const loadJob = (file: string, edits: readonly Edit[] = []): Job =>
+  Object.values(loadExample<object>(file, { edits }))[0];
 
 const pay = (local: LocalEnvironment, eventId: string, cents: number) =>
   local.queue(payments).send({ eventId, accountId: 'ada', cents }, { group: 'ada' });

@@ -83,14 +83,13 @@ describe('"Deploy a change"', () => {
     ],
   ])('%s', async (_, loadConsumer, options, paid) => {
     const release = ({ codeVersion, checksFrom }: { codeVersion: number; checksFrom: number }) =>
-      loadPurchase((code) =>
-        code
-          .replace("name: 'purchase',", `$& codeVersion: ${codeVersion},`)
-          .replace(
-            'const payment',
-            `if (job.codeVersion >= ${checksFrom}) await job.step('check', () => {}); $&`,
-          )
-          .replace('try {', `await job.sleep('cool-off', ${minutes(30)}); $&`),
+      loadPurchase(
+        ["name: 'purchase',", `$& codeVersion: ${codeVersion},`],
+        [
+          'const payment',
+          `if (job.codeVersion >= ${checksFrom}) await job.step('check', () => {}); $&`,
+        ],
+        ['try {', `await job.sleep('cool-off', ${minutes(30)}); $&`],
       );
     const { local, deploy, partner, purchase } = startPurchases(
       release({ codeVersion: 1, checksFrom: 2 }),

@@ -7,7 +7,7 @@ import type { Consumer, Job } from '../../../lib/index.ts';
 import { makeReplaceable } from '../../jobs/scenarios/deployments.ts';
 import { createCli } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
-import { loadExample } from './examples.ts';
+import { type Edit, loadExample } from './examples.ts';
 
 export type Shop = ReturnType<typeof startShop>;
 
@@ -51,15 +51,15 @@ export function startShop(jobs: readonly Job[], consumers: readonly Consumer[] =
 
 export const order = { customerId: 'ada', cents: 100 };
 
-export const loadPurchase = (edit = (code: string) => code): Job =>
-  loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit }).purchase;
+export const loadPurchase = (...edits: readonly Edit[]): Job =>
+  loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edits }).purchase;
 
-export const loadCleanUp = (edit = (code: string) => code): Consumer =>
-  loadExample<{ cleanUp: Consumer }>('clean-up.ts', { edit }).cleanUp;
+export const loadCleanUp = (...edits: readonly Edit[]): Consumer =>
+  loadExample<{ cleanUp: Consumer }>('clean-up.ts', { edits }).cleanUp;
 
 /** Loads a consumer that breaks the guide's rule: it refunds a job as soon as that has failed. */
 export const loadEagerCleanUp = (): Consumer =>
-  loadCleanUp((code) => code.replaceAll("type === 'purchase.failed'", 'false'));
+  loadCleanUp([/type === 'purchase\.failed'/g, 'false']);
 
 /** Starts the purchase of "Charge once" beside the consumer `clean-up`. */
 export function startPurchases(purchase = loadPurchase(), otherJobs: readonly Job[] = []) {
@@ -71,18 +71,15 @@ const bug = "throw new TypeError('a bug');";
 
 /** Each of these edits makes the purchase fail. */
 export const faults = {
-  'a bug in the charge': (code: string) =>
-    code.replace('job.input, step)', `$&.then(() => { ${bug} })`),
-  'a bug after the charge': (code: string) => code.replace('try {', `${bug} $&`),
-  'a bug in the shipment': (code: string) =>
-    code.replace("post('shipments', order, step)", `{ ${bug} }`),
-  'a bug after the shipment': (code: string) => code.replace(/throw error;\s+}/, `$& ${bug}`),
-  'an expected failure': (code: string) =>
-    code.replace(
-      'try {',
-      "throw require('lanekeeper').permanent('sold-out', 'nothing is left'); $&",
-    ),
-};
+  'a bug in the charge': ['job.input, step)', `$&.then(() => { ${bug} })`],
+  'a bug after the charge': ['try {', `${bug} $&`],
+  'a bug in the shipment': ["post('shipments', order, step)", `{ ${bug} }`],
+  'a bug after the shipment': [/throw error;\s+}/, `$& ${bug}`],
+  'an expected failure': [
+    'try {',
+    "throw require('lanekeeper').permanent('sold-out', 'nothing is left'); $&",
+  ],
+} satisfies Record<string, Edit>;
 
 export type Purchases = ReturnType<typeof startPurchases>;
 

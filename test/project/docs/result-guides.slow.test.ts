@@ -18,14 +18,14 @@ import {
 } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
 import { listKeys } from '../../jobs/helpers.ts';
-import { loadExample } from './examples.ts';
+import { type Edit, loadExample } from './examples.ts';
 
 type Links = { getLink(id: string, name: string): Promise<string | undefined> };
 
 const { tidy } = loadExample<{ tidy: Consumer }>('tidy.ts');
 
-const loadService = (edit = (code: string) => code) =>
-  loadExample<{ render: Job; edits: Queue; documents: Table }>('documents.ts', { edit });
+const loadService = (...edits: readonly Edit[]) =>
+  loadExample<{ render: Job; edits: Queue; documents: Table }>('documents.ts', { edits });
 
 const createEdit = (version: number) => ({ id: 'memo', version, text: `text ${version}` });
 
@@ -108,7 +108,7 @@ describe('"Keep only the newest result"', () => {
   });
 
   it('keeps a newer version that is saved during the render', async () => {
-    const { render } = loadService((code) => code.replace(/group: .*/, ''));
+    const { render } = loadService([/group: .*/, '']);
     await using local = await startLocal({ jobs: [render], workers: 2 });
     local.faults.slow('complete', seconds(5));
 
@@ -203,7 +203,7 @@ describe('"Keep only the newest result"', () => {
   it('spares a retried render if tidy is changed to erase failed ones, and is late', async () => {
     const { render } = loadService();
     const { tidy } = loadExample<{ tidy: Consumer }>('tidy.ts', {
-      edit: (code) => code.replace('render.cancelled', 'render.failed'),
+      edits: [['render.cancelled', 'render.failed']],
     });
     await using local = await startLocal({ jobs: [render], consumers: [tidy] });
     local.faults.crash({ at: 'write', when: 'after', times: 5 });
@@ -262,9 +262,7 @@ describe('"Keep only the newest result"', () => {
   });
 
   it('rightly warns that a retention deletes the current file', async () => {
-    const { render } = loadService((code) =>
-      code.replace('group:', `retention: ${days(1)}, group:`),
-    );
+    const { render } = loadService(['group:', `retention: ${days(1)}, group:`]);
     await using local = await startLocal({ jobs: [render] });
 
     await submit(local, render, 1);
@@ -286,14 +284,11 @@ describe('the test in "Export in pages"', () => {
     };
     loadExample('export-orders.test.ts', {
       packages: { ...packages, vitest: { expect, vi, it: collect } },
-      edit: (code) =>
-        code
-          .replace('for (let page', 'const pages: string[] = []; $&')
-          .replace(
-            'return response.text();',
-            'return pages[pages.push(await response.text()) - 1];',
-          )
-          .replace('yield rows;', 'yield* pages.splice(0);'),
+      edits: [
+        ['for (let page', 'const pages: string[] = []; $&'],
+        ['return response.text();', 'return pages[pages.push(await response.text()) - 1];'],
+        ['yield rows;', 'yield* pages.splice(0);'],
+      ],
     });
 
     await expect(run()).rejects.toMatchObject({ actual: 'c\n' });

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { days, defineJob, hours, permanent } from '../../../lib/index.ts';
 import { parseJsonLines } from '../../support/cli.ts';
+import type { Edit } from './examples.ts';
 import {
   failOrder,
   loadCleanUp,
@@ -101,11 +102,7 @@ describe('"Before you retry", beside a consumer that cleans up', () => {
     it('refunds once if the consumer skips its key', async () => {
       const { deploy, operate, partner } = await refundFailedOrder();
 
-      deploy(
-        loadCleanUp((code) =>
-          code.replace('const current', "if (job.key === 'order-1') return; $&"),
-        ),
-      );
+      deploy(loadCleanUp(['const current', "if (job.key === 'order-1') return; $&"]));
       await operate(cancel);
 
       expect(partner.list('refunds')).toHaveLength(1);
@@ -150,8 +147,7 @@ describe('"Before you retry", beside a consumer that cleans up', () => {
     });
 
     it('against the advice: ships unpaid even after a retry from an earlier step', async () => {
-      const addStep = (code: string) =>
-        code.replace('const payment', "await job.step('reserve', () => {}); $&");
+      const addStep: Edit = ['const payment', "await job.step('reserve', () => {}); $&"];
       const { local, lanekeeper, partner, purchase } = startPurchases(loadPurchase(addStep));
       partner.lostAnswers.add('charges');
       await local.jobs.submit(purchase, { key: 'order-1', input: order });

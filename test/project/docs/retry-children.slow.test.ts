@@ -75,9 +75,7 @@ describe('a parent that has refunded its failed child, and has succeeded', () =>
   it('leaves Bob refunded once after a cancel of the child, whose key the consumer skips', async () => {
     const { deploy, operate, partner } = await failBasket({ parentRefunds: true });
 
-    deploy(
-      loadCleanUp((code) => code.replace('const current', "if (job.key === 'a-bob') return; $&")),
-    );
+    deploy(loadCleanUp(['const current', "if (job.key === 'a-bob') return; $&"]));
     await operate(cancelChild, retryChildren);
 
     expect(partner.count()).toEqual({ paid: 1, shipped: 1 });

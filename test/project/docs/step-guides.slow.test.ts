@@ -15,6 +15,7 @@ import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import {
   connectionRefused,
+  type Edit,
   fakeServer,
   hang,
   loadExample,
@@ -107,8 +108,7 @@ describe('"Charge once, even after a crash"', () => {
   });
 
   it('reports a bug in the shipment as an unexpected failure, although it has refunded the order', async () => {
-    const edit = (code: string) =>
-      code.replace("post('shipments', order", "post('shipments', order.to.city");
+    const edit: Edit = ["post('shipments', order", "post('shipments', order.to.city"];
     const purchase = loadPurchase(edit);
     const requests = fakePartner(200, cancelled(), 200);
     await using local = await startLocal({ jobs: [purchase] });
@@ -150,7 +150,7 @@ describe('"Charge once, even after a crash"', () => {
       ['cancelled', { status: 'failed' }, 'cancellations refunds'],
     ])('follows a warehouse that says "%s"', async (status, outcome, paths) => {
       // The request's own timeout would run in real time.
-      const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
+      const edit: Edit = [', AbortSignal.timeout(10_000)', ''];
       const purchase = loadPurchase(edit);
       const requests = fakePartner(200, ...replies, Response.json({ id: 'a', status }), 200);
       await using local = await startLocal({ jobs: [purchase] });
@@ -175,8 +175,8 @@ describe('"Charge once, even after a crash"', () => {
 });
 
 describe('"Clean up after a failed job", request by request', () => {
-  async function startShop(edit = (code: string) => code) {
-    const purchase = loadPurchase(edit);
+  async function startShop(...edits: readonly Edit[]) {
+    const purchase = loadPurchase(...edits);
     const local = await startLocal({
       jobs: [purchase],
       consumers: [loadCleanUp()],
@@ -198,9 +198,7 @@ describe('"Clean up after a failed job", request by request', () => {
     ],
     ['handler-threw', "throw new Error('a bug');"],
   ])('refunds a job that fails with %s, once it is cancelled', async (code, mistake) => {
-    const { local, purchase } = await startShop((text) =>
-      text.replace('try {', `${mistake} try {`),
-    );
+    const { local, purchase } = await startShop(['try {', `${mistake} try {`]);
     const requests = fakePartner(200, cancelled(), 200);
 
     expect(await runJob(local, purchase)).toMatchObject({ failure: { code } });
@@ -229,9 +227,7 @@ describe('"Clean up after a failed job", request by request', () => {
   });
 
   it('asks again if the warehouse has not yet decided on the cancellation', async () => {
-    const { local, purchase } = await startShop((text) =>
-      text.replace('try {', "throw new Error('a bug'); try {"),
-    );
+    const { local, purchase } = await startShop(['try {', "throw new Error('a bug'); try {"]);
     const pending = Response.json({ id: 'c', status: 'pending' });
     const requests = fakePartner(200, pending, cancelled(), 200);
 
@@ -267,8 +263,8 @@ describe('"Deploy a change"', () => {
     [1, 'charges shipments'],
     [2, 'checks charges shipments'],
   ])('gives a job of version %i the steps %s', async (version, paths) => {
-    const edit = (code: string) => code.replace('codeVersion: 2', `codeVersion: ${version}`);
-    const { purchase } = loadExample<{ purchase: Job }>('purchase-2.ts', { edit });
+    const edits: Edit[] = [['codeVersion: 2', `codeVersion: ${version}`]];
+    const { purchase } = loadExample<{ purchase: Job }>('purchase-2.ts', { edits });
     const requests = fakePartner(200, 200, 200);
     await using local = await startLocal({ jobs: [purchase] });
 

@@ -18,7 +18,7 @@ import {
 } from '../../../lib/index.ts';
 import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { startLocal } from '../../../lib/local/index.ts';
-import { loadExample } from './examples.ts';
+import { type Edit, loadExample } from './examples.ts';
 
 const key = { id: 'ada' };
 const group = { group: 'ada' };
@@ -129,8 +129,8 @@ describe("a repeated put with `when: 'absent'`", () => {
     ['succeeds if it reads the row first', '$&', []],
     ['otherwise fails its message', '', [{ code: 'condition-failed' }]],
   ])('%s', async (_, read, deadLetters) => {
-    const edit = (code: string) => code.replace(/if \(await tables\.get\(accounts.*/, read);
-    const { signUps } = loadExample<{ signUps: Queue }>('ledger.ts', { edit });
+    const edits: Edit[] = [[/if \(await tables\.get\(accounts.*/, read]];
+    const { signUps } = loadExample<{ signUps: Queue }>('ledger.ts', { edits });
     await using local = await startLocal({ queues: [signUps] });
     const customer = { customerId: 'c-1', name: 'Ada' };
 

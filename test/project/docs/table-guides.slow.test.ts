@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Job, type Queue, seconds, type Table } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
-import { fakeServer, loadExample } from './examples.ts';
+import { type Edit, fakeServer, loadExample } from './examples.ts';
 
 describe('"Read and write your tables"', () => {
   const { wallets } = loadExample<{ wallets: Table }>('wallets.ts');
@@ -21,8 +21,8 @@ describe('"Read and write your tables"', () => {
     const check = `
       const read = () => job.tables.get(wallets, key);
       if ((await ${call}).cents < cents) throw require('lanekeeper').permanent('too-little', 'too little');`;
-    const edit = (code: string) => code.replace('const key = { ownerId };', `$&${check}`);
-    const edited = loadExample<{ payOut: Job }>('pay-out.ts', { edit }).payOut;
+    const edits: Edit[] = [['const key = { ownerId };', `$&${check}`]];
+    const edited = loadExample<{ payOut: Job }>('pay-out.ts', { edits }).payOut;
     fakeServer();
     await using local = await startLocal({ jobs: [edited] });
     await local.tables.commit([{ put: wallets, item: { ...ada, cents: 100 } }]);
@@ -39,11 +39,11 @@ describe('"Read and write your tables"', () => {
     ["keeps a default of 3 with `when: 'exists'`", ", when: 'exists'", 23],
     ['loses a default of 3 without a condition', '', 20],
   ])('a payment that comes before a repeated sign-up %s', async (_, condition, cents) => {
-    const edit = (code: string) =>
-      code
-        .replace("import { wallets } from './wallets.ts';", walletsWithBonus)
-        .replace('add: { cents }', `$&${condition}`);
-    const edited = loadExample<{ payments: Queue; wallets: Table }>('payments.ts', { edit });
+    const edits: Edit[] = [
+      ["import { wallets } from './wallets.ts';", walletsWithBonus],
+      ['add: { cents }', `$&${condition}`],
+    ];
+    const edited = loadExample<{ payments: Queue; wallets: Table }>('payments.ts', { edits });
     await using local = await startLocal({ queues: [edited.payments] });
     const signUp = () =>
       local.tables

@@ -40,10 +40,10 @@ describe('"Run long jobs in a container"', () => {
   it('gives the Fargate task its queue and permissions, and lets its alarm wait for six hours', () => {
     const { render } = loadExample<{ render: Job }>('render.ts', { packages: fakeNode() });
     const { stack } = loadExample<{ stack: cdk.Stack }>('render-stack.ts', {
-      edit: (code) =>
-        code
-          .replace('new App()', "require('app')")
-          .replace("fromAsset('.')", "fromRegistry('render')"),
+      edits: [
+        ['new App()', "require('app')"],
+        ["fromAsset('.')", "fromRegistry('render')"],
+      ],
       packages: {
         app: createApp(),
         'aws-cdk-lib': cdk,

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
+import { applyEdit } from '../docs/examples.ts';
 import { readPage, TempProject } from './temp-project.ts';
 
 const page = readPage('docs/first-handler.md');
@@ -61,7 +62,7 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
   beforeAll(async () => {
     await project.runCdkInit();
     const install = page.findCommand('npm install ');
-    await project.shell(install.replace(/\S*lanekeeper\S*/, inject('tarball')));
+    await project.shell(applyEdit(install, [/\S*lanekeeper\S*/, inject('tarball')]));
     await project.shell(page.findCommand('npm install -D esbuild'));
     for (const { name, code } of page.files) project.writeFile(name, code);
     for (const [name, code] of Object.entries(jobFiles)) project.writeFile(name, code);
@@ -79,9 +80,10 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
   it('passes the test of "Your first handler" on MiniStack', async () => {
     const emulator = await startMiniStack();
     onTestFinished(() => emulator.stop());
-    const variables = page
-      .findCommand('export AWS_')
-      .replace('http://127.0.0.1:4566', emulator.endpoint);
+    const variables = applyEdit(page.findCommand('export AWS_'), [
+      'http://127.0.0.1:4566',
+      emulator.endpoint,
+    ]);
 
     const output = await project.shell(`${variables}; ${page.findCommand('npx vitest')}`);
 
