@@ -36,7 +36,7 @@ export async function breakDeadlock(engine: Engine, start: JobRow): Promise<void
   const names = circle.map(({ name, key }) => `${name} "${key}"`).join(', ');
   const failure = fatal(
     'deadlock',
-    `each of these jobs waits for the next, and the last for the first: ${names}. This job was failed so that the others can continue. If its parent has made up for it, as with a refund, cancel this job. If the parent blocks its group, or still waits for other children, cancel the parent. Otherwise retry this job, and then its parent. Both keep their saved steps, even if that work was undone. To prevent this, don't let jobs wait for children in each other's groups`,
+    `each of these jobs waits for the next, and the last for the first: ${names}. This job was failed so that the others can continue. If its parent has made up for it, as with a refund, cancel this job, but first see that no consumer of that cancel refunds again. If the parent blocks its group, or still waits for other children, cancel the parent. Otherwise retry this job, and then its parent. Both keep their saved steps, even if that work was undone. To prevent this, don't let jobs wait for children in each other's groups`,
   );
   const now = engine.clock.now();
   const change = fail(youngest, createFailureText(failure), now);

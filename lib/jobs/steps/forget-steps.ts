@@ -81,7 +81,7 @@ export function listCallsFrom(job: JobRow, from: string): readonly SavedCall[] {
   const choices = calls.length > 0 ? `${describeLastCalls(job)}. Name one of them` : 'It has none';
   throw fatal(
     'step-missing',
-    `job ${job.id} has no saved step or wait ${JSON.stringify(from)}. ${choices}. A step that is not saved runs in every retry, so leave "from" out for that. But it keeps its idempotency key, so if its work was undone, a partner would not do it again, and the job needs a new key. ${adviseOnNewKey(job)}`,
+    `job ${job.id} has no saved step or wait ${JSON.stringify(from)}. ${choices}. A step that is not saved runs in every retry, so leave "from" out for that. Only if such a step took effect and was then undone, give the job a new key, because a partner would take a retry for a repeat. ${adviseOnNewKey(job)}`,
   );
 }
 

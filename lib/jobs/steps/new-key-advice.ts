@@ -8,11 +8,13 @@ import type { JobRow } from '../row/job-row.ts';
  * 2. The operator cancels the job, so that nobody retries it.
  * 3. A consumer gets the event `cancelled`, finds the saved charge, and refunds it too.
  */
-export function adviseOnNewKey({ status, erasedAt }: JobRow): string {
+export function adviseOnNewKey({ status, erasedAt, parent }: JobRow): string {
   const warning = 'A new key repeats every step';
   if (status === 'succeeded' || erasedAt !== undefined)
     return `${warning}, including those that this job has done`;
   const first =
     status === 'cancelled' ? 'wait until' : 'cancel this job, wait until it has stopped and';
-  return `${warning}. Before you use one, ${first} its consumers have finished, and then undo only the work that they have left`;
+  const advice = `${warning}. Before you use one, ${first} its consumers have finished, and then undo only the work that they have left`;
+  if (parent === undefined) return advice;
+  return `${advice}. But this job is a child, and its parent would never hear of the new job. If the parent still needs it, cancel and replace the parent instead`;
 }

@@ -77,7 +77,7 @@ export async function checkSchedules(source: JobSource): Promise<readonly Alert[
       kind: 'schedule',
       name,
       title: say`The schedule ${id} skips its runs`,
-      detail: say`It waits behind its job ${linkJob(lastJob)}, which has not finished after ${formatAge(elapsed(lastTick, now))}. If that job will never finish, cancel it.`,
+      detail: say`It waits behind its job ${linkJob(lastJob)}, which has not finished after ${formatAge(elapsed(lastTick, now))}. If that job will never finish, cancel it, which is final.`,
       link: { label: 'Open job', to: { kind: 'job', id: lastJob.id } },
       command: formatCommand(source, 'jobs show', [name, lastJob.key]),
     };
@@ -99,7 +99,7 @@ function reportLostRuns(source: JobSource, { id, job: name, lost }: ScheduleView
     name,
     happenedAt: lost.skippedAt,
     title: say`The schedule ${id} has lost its ${runs}`,
-    detail: say`${cause} If the work is still needed, submit ${first === last ? 'it' : 'the runs one after the other, each when the previous one has finished, and the first'} with the key ${code(key)}. Otherwise this is shown for ${formatAge(lostRunsShownFor)}.`,
+    detail: say`${cause} If the work is still needed, submit ${first === last ? 'it' : 'the runs one after the other, the first'} with the key ${code(key)}.${first !== last && ' Let each finish first, or they can overlap.'} If you submit nothing, this is shown for ${formatAge(lostRunsShownFor)}.`,
     link: { label: 'Open schedules', to: { kind: 'schedules' } },
     command: formatCommand(source, 'jobs submit', [name, key], { input: 'JSON' }),
   };

@@ -12,7 +12,7 @@ describe('lanekeeper jobs submit', () => {
     const id = createJobId('count', 'may');
     const args = ['count', 'may', '--input', '{ "n": 5 }'];
     const exists =
-      'A job with this key exists, with the status queued. A new key repeats every step. Before you use one, cancel this job, wait until it has stopped and its consumers have finished, and then undo only the work that they have left.';
+      'A job with this key exists, with the status queued. It continues, and a new key would do all its work a second time.';
 
     expect(await submit(...args)).toEqual({
       code: 0,

@@ -120,7 +120,7 @@ describe('an action on a job', () => {
       'The job is cancelled.',
       'A cancel is final: no retry can run the job again.',
       'Its step "reserve" is saved.',
-      'A cancel undoes no work, but a consumer of its event may, even if somebody has already done so by hand.',
+      'The cancel itself undoes no work, but a consumer of its event may. If somebody has already refunded by hand, that consumer may refund again.',
       'Its child is cancelled too, unless that has succeeded.',
       'Next in the group ada is payout b.',
     ]);

@@ -44,7 +44,7 @@ describe('the sentence on a job', () => {
     ],
     [
       'fail',
-      'It has failed with "iban-rejected" in the step "pay". If you do nothing, its group stays blocked.',
+      'It has failed with "iban-rejected" in the step "pay". If you do nothing, its group stays blocked. Either retry it, which keeps its saved steps, or cancel it before anybody undoes its work.',
     ],
   ] as const)(
     'says what a job with the plan %s does, and the job behind it says so too',

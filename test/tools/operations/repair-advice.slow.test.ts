@@ -47,6 +47,16 @@ describe('the advice to use a new key', () => {
     expect(text).toMatch(inSafeOrder);
   });
 
+  it('sends the operator of a child to its parent, which would never hear of the new job', async () => {
+    const { local, submit } = start();
+    await submit('slow', 'work', { job: transfer, seller: 'bob' });
+    await submit('a', 'delegate');
+
+    await expect(local.jobs.retry(transfer, 'of-a', { from: 'call' })).rejects.toThrow(
+      'cancel and replace the parent instead',
+    );
+  });
+
   it("names no cancel for a job that can't be cancelled", async () => {
     const { local, submit } = start();
     await submit('a');
@@ -125,7 +135,7 @@ describe('a retry', () => {
 
     const { code, text } = await lanekeeper(`jobs retry payout a ${flags}`);
 
-    expect(text).toContain("The job is cancelled, and doesn't run again.");
+    expect(text).toContain("The job ends as cancelled, and doesn't run again.");
     expect([code, await getStatus('a')]).toEqual([1, status]);
   });
 });
@@ -150,4 +160,7 @@ it('says before the erasure of a failed job to cancel it first', async () => {
     'cancel a failed job first, and let that consumer finish',
   );
   expect(await preview('succeeded')).not.toContain('cancel');
+  expect((await lanekeeper('jobs erase transfer failed --reason request')).text).toContain(
+    'undone by hand',
+  );
 });

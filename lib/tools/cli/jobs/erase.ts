@@ -32,18 +32,22 @@ in backups (35 days), and in whatever your consumers have saved.`,
     const job = await findJob(source, args);
     const { id, name, key } = job;
     const started = await readStartedJobs(source.backend.store, job);
+    const isFailed = job.status === 'failed' && job.erasedAt === undefined;
     if (dryRun) {
       const { kind } = await previewChange(source.backend, id, { kind: 'erase', reason });
       const effect = kind === 'changed' ? 'would be erased' : 'is already erased';
       printResult({ name, key, kind, ...started, dryRun }, [
         `${name} ${key} ${effect}`,
-        ...(kind === 'changed' && job.status === 'failed' ? cancelFirst.split('\n') : []),
+        ...(isFailed ? cancelFirst.split('\n') : []),
         ...formatStartedJobs(started),
       ]);
     } else {
       const result = await eraseJob(source.backend, id, { reason });
       printResult({ name, key, ...result, ...started, dryRun }, [
         `${name} ${key}: ${describeErasure(result)}`,
+        ...(isFailed
+          ? ['It had failed, so check whether any of its work must be undone by hand.']
+          : []),
         ...formatStartedJobs(started),
       ]);
     }

@@ -257,17 +257,21 @@ function describeOutlook(event: string, wakeAt: Instant, now: Instant): Text {
 function describeFailed(job: JobRow): State {
   const isBlocking = job.turn !== undefined;
   const failure = describeFailure(job);
-  const advice = job.replaysFailure
-    ? ' A plain retry would only get its saved error or timeout again, so retry it from a step. That repeats the step and all later ones.'
-    : nameFailure(job) === 'child-failed' &&
-      ' Retry it once its children have succeeded. It keeps its saved steps.';
   const stays = isBlocking ? 'its group stays blocked' : 'it stays failed';
   return {
     label: 'Failed',
     activity: say`${failure}${isBlocking && '. It blocks its group'}`,
     predicate: say`has failed with ${failure}`,
-    outlook: say`If you do nothing, ${stays}.${advice}`,
+    outlook: say`If you do nothing, ${stays}. ${adviseOnRepair(job)}`,
   };
+}
+
+function adviseOnRepair(job: JobRow): string {
+  if (job.replaysFailure)
+    return 'A plain retry would only get its saved error or timeout again, so retry it from a step. That repeats the step and all later ones.';
+  if (nameFailure(job) === 'child-failed')
+    return 'Retry it once its children have succeeded. It keeps its saved steps.';
+  return 'Either retry it, which keeps its saved steps, or cancel it before anybody undoes its work.';
 }
 
 /** For example "card-declined in the step charge". */

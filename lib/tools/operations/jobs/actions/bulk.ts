@@ -146,7 +146,7 @@ function listEffects(kind: BulkAction['kind'], jobs: readonly JobRow[]): readonl
       has(hasEnded) &&
         say`A failed job runs again with the same input. Its saved steps don't run again, even if that work was undone.`,
       has((job) => hasEnded(job) && listRecords(job, 'notification').length > 0) &&
-        say`It keeps its old notifications, so even a refunded payment counts as paid.`,
+        say`It keeps its old notifications. Unless its code checks them, a refunded payment counts as paid.`,
       has((job) => job.group && !job.turn) &&
         say`Each joins the end of its group, in the order in which they were submitted.`,
       has((job) => !hasEnded(job)) &&

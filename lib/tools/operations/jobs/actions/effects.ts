@@ -21,7 +21,7 @@ import { listNextWaits } from './skip-wait.ts';
 
 const takenFromWorker = say`It is taken from its worker, whose code may continue for a moment but can no longer change the job. This can't be undone.`;
 
-export const consumerMayUndo = say`A cancel undoes no work, but a consumer of its event may, even if somebody has already done so by hand.`;
+export const consumerMayUndo = say`The cancel itself undoes no work, but a consumer of its event may. If somebody has already refunded by hand, that consumer may refund again.`;
 
 function listPresent(...sentences: readonly (Text | undefined | false)[]): readonly Text[] {
   return sentences.filter((sentence) => typeof sentence === 'object');
@@ -54,7 +54,7 @@ export function listRetryEffects(
     saved &&
       say`${saved}, and won't run again${hasEnded(job) && ', even if that work was undone'}.`,
     job.status === 'cancelled' &&
-      say`A consumer of its cancel may undo its work, so let that finish first. If work was undone, retry from the first undone step, with ${code('--from')}.`,
+      say`A consumer of its cancel may undo its work, so let that finish first.${from === undefined && ' If work was undone, retry from the first undone step instead, with --from.'}`,
     hasEnded(job) && describeOldNotifications(job),
     hasEnded(job) &&
       failed.length > 0 &&
@@ -125,7 +125,7 @@ export async function listCancelEffects(
     0,
   );
   const outlook = job.parent
-    ? say`Since it is a child, a retry by force can run it again, with ${code('--from')} if its work was undone.`
+    ? say`Since it is a child, a retry by force can run it again, with --from if its work was undone.`
     : say`A cancel is final: no retry can run the job again.`;
   return listPresent(
     isRequest

@@ -2,7 +2,7 @@
 
 import type { ChangeResult } from '../../../../jobs/client/operator-actions.ts';
 import type { NotifyResult } from '../../../../jobs/definition/steps-api.ts';
-import { canRunAgain, type JobRow } from '../../../../jobs/row/job-row.ts';
+import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
 import { adviseOnNewKey } from '../../../../jobs/steps/new-key-advice.ts';
 import type { ActionOutcome } from '../../action.ts';
 import type { JobSource } from '../../source.ts';
@@ -17,15 +17,21 @@ const createOutcome = (kind: ActionOutcome['kind'], message: string): ActionOutc
 
 const missing = createOutcome('refused', 'There is no such job. Look for it in the list of jobs.');
 
+const cancelledChildAdvice =
+  'If its parent needs it, wait until its consumers have finished, and retry it with --force. That keeps its saved steps, so if work was undone, also name the first undone step with --from.';
+
 /** @param existing - the job that had the key already */
 export function describeSubmission(existing: JobRow | undefined): ActionOutcome {
   if (existing === undefined) return createOutcome('done', 'The job is submitted.');
-  const canContinue = existing.status === 'failed' && canRunAgain(existing);
-  const retry = canContinue ? ' To continue after its saved steps, retry it.' : '';
-  return createOutcome(
-    'unchanged',
-    `A job with this key exists, with the status ${existing.status}.${retry} ${adviseOnNewKey(existing)}.`,
-  );
+  const exists = `A job with this key exists, with the status ${existing.status}.`;
+  return createOutcome('unchanged', `${exists} ${adviseOnExisting(existing)}`);
+}
+
+function adviseOnExisting(job: JobRow): string {
+  if (!hasEnded(job)) return 'It continues, and a new key would do all its work a second time.';
+  if (!canRunAgain(job)) return `${adviseOnNewKey(job)}.`;
+  if (job.status === 'cancelled') return cancelledChildAdvice;
+  return `To continue after its saved steps, retry it. ${adviseOnNewKey(job)}.`;
 }
 
 export function describeChange(
@@ -41,7 +47,7 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): ActionOutcome {
   if (kind === 'changed' && status === 'cancelled')
     return createOutcome(
       'refused',
-      "The job was being cancelled, and a retry by force only completes that. The job is cancelled, and doesn't run again.",
+      "Somebody has asked to cancel the job, so a retry by force only completes that cancel. The job ends as cancelled, and doesn't run again.",
     );
   if (kind === 'changed') return createOutcome('done', 'The job runs again.');
   if (kind === 'woken') return createOutcome('done', 'The job no longer waits for its time.');
@@ -50,7 +56,7 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): ActionOutcome {
     return createOutcome(
       'refused',
       canRunAgain(job)
-        ? 'The job is cancelled. If its parent needs it, wait until its consumers have finished, and retry it with --force. That keeps its saved steps, so if work was undone, also name the first undone step with --from.'
+        ? `The job is cancelled. ${cancelledChildAdvice}`
         : `Only a failed job that still has its input can be retried. ${adviseOnNewKey(job)}.`,
     );
   if (status === 'waiting') {
