@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { days, hours, type Job } from '../../../lib/index.ts';
+import { type Consumer, days, hours, type Job, minutes, seconds } from '../../../lib/index.ts';
 import { type Edit, loadExample } from './examples.ts';
 import { startPartner, startShop } from './repairs.ts';
 
@@ -18,6 +18,7 @@ async function startRefund(...edits: readonly Edit[]) {
   return {
     local,
     lanekeeper,
+    partner,
     getJob: () => local.jobs.get(refund, 'order-1'),
     listPaid: () => partner.list('refunds').map(({ cents }) => cents),
     async answer(which: 'first' | 'second', approved: boolean) {
@@ -74,12 +75,26 @@ describe('"Check that an answer belongs to its question"', () => {
     await answer('first', true);
 
     await retry({ input });
-    await expect(lanekeeper('status refund')).rejects.toThrow('Retry with --from ask');
+    await expect(lanekeeper('status refund')).rejects.toThrow('retry it with --from ask');
     await retry({ from: 'ask' });
     expect(listPaid()).toEqual([]);
     await answer('second', true);
 
     expect(listPaid()).toEqual([100]);
+  });
+
+  it('against the advice: pays only the old amount if the provider has received that request', async () => {
+    const { local, partner, answer, retry, listPaid } = await startRefund();
+    partner.refusals.clear();
+    partner.lostAnswers.add('refunds');
+    await answer('first', true);
+    await local.clock.advance(days(2));
+    partner.lostAnswers.clear();
+
+    await retry({ from: 'ask', input });
+    await answer('second', true);
+
+    expect(listPaid()).toEqual([10]);
   });
 
   it('skips a late answer to the old review, which restarts the timeout', async () => {
@@ -94,5 +109,82 @@ describe('"Check that an answer belongs to its question"', () => {
     await local.clock.advance(hours(2));
 
     expect(await getJob()).toMatchObject({ failure: { code: 'not-reviewed' } });
+  });
+});
+
+describe('"Handle a notification that came too late"', () => {
+  async function startBooking(...edits: readonly Edit[]) {
+    const { booking, latePayments } = loadExample<{ booking: Job; latePayments: Consumer }>(
+      'late-payments.ts',
+      { edits },
+    );
+    const { local, operate } = startShop([booking], [latePayments]);
+    const partner = startPartner();
+    await local.jobs.submit(booking, { key: 'a', input: { seat: '7A' } });
+    return {
+      local,
+      operate,
+      getJob: () => local.jobs.get(booking, 'a'),
+      pay: (id: string) =>
+        local.jobs.notify(booking, 'a', { name: 'payment', id, data: { cents: 100 } } as never),
+      listRefunded: () => partner.list('refunds').map(({ paymentId }) => paymentId),
+    };
+  }
+
+  it('refunds the second payment of a booking that succeeds', async () => {
+    const { local, pay, listRefunded } = await startBooking();
+
+    await pay('first');
+    await pay('second');
+    await local.runUntilIdle();
+
+    expect(listRefunded()).toEqual(['second']);
+  });
+
+  it.each(['cancel', 'erase'])(
+    'refunds a booking with a bug only after jobs %s',
+    async (action) => {
+      const { local, operate, pay, listRefunded } = await startBooking([
+        'async run(job) {',
+        "$& throw new TypeError('a bug');",
+      ]);
+      await pay('before');
+      await local.clock.advance(hours(1));
+      await pay('after');
+      expect(listRefunded()).toEqual([]);
+
+      await operate(`jobs ${action} booking a --reason request`);
+
+      expect(listRefunded()).toEqual(['before', 'after']);
+    },
+  );
+
+  it("doesn't refund the payment that a cancelled booking has read, and refuses a later one", async () => {
+    const { local, operate, pay, listRefunded } = await startBooking([
+      '})) return',
+      `$& job.sleep('until-the-show', ${days(1)})`,
+    ]);
+    await pay('read');
+    await local.clock.advance(minutes(1));
+    await pay('unread');
+
+    await operate('jobs cancel booking a');
+
+    expect(listRefunded()).toEqual(['unread']);
+    await expect(pay('later')).rejects.toMatchObject({ code: 'job-ended' });
+  });
+
+  it('against the advice: counts a refunded payment as paid after a retry', async () => {
+    const { local, operate, pay, listRefunded, getJob } = await startBooking();
+    const worker = local.faults.freeze({ at: 'save', when: 'after' });
+    await local.clock.advance(seconds(902));
+    await pay('late');
+    worker.thaw();
+    await local.clock.advance(minutes(10));
+
+    await operate('jobs retry booking a --from payment --yes');
+
+    expect(listRefunded()).toEqual(['late']);
+    expect(await getJob()).toMatchObject({ status: 'succeeded' });
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { days, seconds } from '../../../lib/index.ts';
+import { days, hours, minutes, seconds } from '../../../lib/index.ts';
 import type { Edit } from './examples.ts';
 import {
   failOrder,
@@ -13,7 +13,80 @@ import {
 const retry = 'jobs retry purchase order-1';
 const cancel = 'jobs cancel purchase order-1';
 
+describe('"Refund if the shipment fails", while the warehouse loses its answers', () => {
+  async function loseAnswers(...edits: readonly Edit[]) {
+    const shop = startPurchases(loadPurchase(...edits));
+    shop.partner.lostAnswers.add('shipments');
+    await shop.local.jobs.submit(shop.purchase, { key: 'order-1', input: order });
+    await shop.local.clock.advance(minutes(1));
+    return shop;
+  }
+
+  it.each<[string, Edit[], number]>([
+    ['keeps the payment of an order that has shipped', [], 1],
+    [
+      'against the advice: gives the goods away if it simply refunds',
+      [["status === 'shipped'", 'false']],
+      0,
+    ],
+  ])('%s', async (_, edits, paid) => {
+    const { local, partner } = await loseAnswers(...edits);
+
+    await local.clock.advance(hours(26));
+
+    expect(partner.count()).toEqual({ paid, shipped: 1 });
+  });
+
+  it.each<[string, Edit[], number]>([
+    [
+      'ships after a retry from the charge, because the new payment gives the step a new name',
+      [],
+      1,
+    ],
+    [
+      'against the advice: ships nothing if the step is only called "ship"',
+      [[/`ship-.*?`/, "'ship'"]],
+      0,
+    ],
+  ])('%s', async (_, edits, shipped) => {
+    const { local, operate, partner, purchase } = await loseAnswers(...edits);
+    partner.holdShipments();
+    await local.clock.advance(hours(26));
+    partner.lostAnswers.clear();
+
+    await operate(`${retry} --from charge --yes`);
+
+    expect(await local.jobs.get(purchase, 'order-1')).toMatchObject({ status: 'succeeded' });
+    expect(partner.count()).toEqual({ paid: 1, shipped });
+  });
+});
+
 describe('"Clean up after a failed job"', () => {
+  it('asks nobody about a cancelled job that never started', async () => {
+    const { local, operate, partner, purchase } = startPurchases();
+    await operate('queues pause purchase');
+    await local.jobs.submit(purchase, { key: 'order-1', input: order });
+
+    await operate(cancel);
+
+    expect(partner.list('reviews')).toEqual([]);
+  });
+
+  it.each([
+    ['repeats no unsaved refund while the provider remembers its key', false, 1],
+    ['against the advice: repeats an unsaved refund whose key the provider has forgotten', true, 2],
+  ])('%s', async (_, forgets, refunds) => {
+    const bugInRefund: Edit = ["post('refunds', order, step)", '$&.then(() => undefined)'];
+    const { operate, partner } = await failOrder('a bug in the shipment', (shop) =>
+      shop.deploy(loadPurchase(faults['a bug in the shipment'], bugInRefund)),
+    );
+    if (forgets) partner.forgetKeys();
+
+    await operate(cancel);
+
+    expect(partner.list('refunds')).toHaveLength(refunds);
+  });
+
   it('leaves an unexpected failure to status, and refunds it when it is cancelled three days later', async () => {
     const { local, lanekeeper, operate, partner } = await failOrder('a bug after the charge');
     await local.clock.advance(days(3));

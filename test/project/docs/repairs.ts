@@ -61,7 +61,7 @@ export const loadCleanUp = (...edits: readonly Edit[]): Consumer =>
 export const loadEagerCleanUp = (): Consumer =>
   loadCleanUp([/type === 'purchase\.failed'/g, 'false']);
 
-/** Starts the purchase of "Charge once" beside the consumer `clean-up`. */
+/** Starts the purchase of "Undo failed work" beside the consumer `clean-up`. */
 export function startPurchases(purchase = loadPurchase(), otherJobs: readonly Job[] = []) {
   const shop = startShop([purchase, ...otherJobs], [loadCleanUp()]);
   return { ...shop, purchase, partner: startPartner() };
@@ -133,6 +133,16 @@ export function startPartner() {
     list,
     refundByHand() {
       records.set('by-hand', { id: 'by-hand', path: 'refunds' });
+    },
+    /** The shipments so far never leave the warehouse, which still remembers their keys. */
+    holdShipments() {
+      for (const shipment of list('shipments')) shipment.path = 'held';
+    },
+    /** From now on, a repeated request takes effect again. */
+    forgetKeys() {
+      const old = [...records.values()];
+      records.clear();
+      for (const record of old) records.set(record.id, record);
     },
     count: () => ({
       paid: list('charges').length - list('refunds').length,

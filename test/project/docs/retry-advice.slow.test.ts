@@ -60,6 +60,14 @@ describe('"Before you retry", beside a consumer that cleans up', () => {
       expect(partner.count()).toEqual({ paid, shipped: 1 });
     });
 
+    it('against the advice: ships unpaid after a retry from the shipment', async () => {
+      const { operate, partner } = await failOrder('a bug in the shipment');
+
+      await operate(`${plainRetry} --from ship-${partner.list('charges')[0]?.id} --yes`);
+
+      expect(partner.count()).toEqual({ paid: 0, shipped: 1 });
+    });
+
     it('refuses a plain retry after a catch has refunded, and charges anew with --from', async () => {
       const { operate, partner } = await failOrder('a bug in the shipment');
 
