@@ -25,6 +25,7 @@ const carts = defineTable({
   item: z.object({ id: z.string(), cents: z.int() }),
   partitionKey: 'id',
 });
+const invoice = defineJob({ name: 'invoice', input: z.int(), async run() {} });
 const key = { id: 'ada' };
 const group = { group: 'ada' };
 
@@ -59,8 +60,6 @@ describe('a payment whose answers are lost until its redrive', () => {
 });
 
 describe('a job that is submitted in done, with an input from a row that changes', () => {
-  const invoice = defineJob({ name: 'invoice', input: z.int(), async run() {} });
-
   it.each([
     ['is skipped with inbox.id', { inbox: { id: ({ body }: EventMessage) => body.eventId } }, []],
     ['is a dead letter without inbox.id', {}, [{ code: 'job-key-conflict' }]],
@@ -87,6 +86,56 @@ describe('a job that is submitted in done, with an input from a row that changes
     expect(local.triggeredFaults()).toHaveLength(1);
     expect(local.events(invoice)).toMatchObject([{ type: 'invoice.succeeded' }]);
     expect(local.queue(checkouts).deadLetters()).toMatchObject(deadLetters);
+  });
+});
+
+describe('a job that is submitted with jobs.submit, with an input from a row that changes', () => {
+  it('against the advice: makes a dead letter after a crash', async () => {
+    const checkouts = defineQueue({
+      name: 'checkouts',
+      schema: Event,
+      uses: [carts, invoice],
+      async handle({ body }, { tables, jobs }) {
+        const cart = await tables.get(carts, key);
+        await jobs.submit(invoice, { key: body.eventId, input: cart?.cents ?? 0 });
+      },
+    });
+    await using local = await startLocal({ queues: [checkouts], jobs: [invoice] });
+    local.faults.crash({ at: 'submit', when: 'after' });
+
+    await local.queue(checkouts).send({ eventId: 'a' }, group);
+    await local.clock.advance(seconds(1));
+    await local.tables.commit([{ put: carts, item: { ...key, cents: 100 } }]);
+    await local.runUntilIdle();
+
+    expect(local.queue(checkouts).deadLetters()).toMatchObject([{ code: 'job-key-conflict' }]);
+  });
+});
+
+describe('a batch that crashes once "closed" is saved', () => {
+  it('runs only "archived" in its second delivery', async () => {
+    const item = z.object({ id: z.string(), status: z.string() });
+    const accounts = defineTable({ name: 'accounts', item, partitionKey: 'id' });
+    const runs: string[] = [];
+    const statuses = defineQueue({
+      name: 'statuses',
+      schema: z.string(),
+      uses: [accounts],
+      async handle({ body: status, record }, { tables, done }) {
+        runs.push(`${status} ${record.attributes.ApproximateReceiveCount}`);
+        if ((await tables.get(accounts, key))?.status === status) return;
+        return done({ writes: [{ put: accounts, item: { ...key, status } }] });
+      },
+    });
+    await using local = await startLocal({ queues: [statuses] });
+    await local.tables.commit([{ put: accounts, item: { ...key, status: 'active' } }]);
+    local.faults.crash({ at: 'commit', when: 'after', nth: 2 });
+
+    for (const status of ['active', 'closed', 'archived'])
+      await local.queue(statuses).send(status, group);
+    await local.runUntilIdle();
+
+    expect(runs).toEqual(['active 1', 'closed 1', 'archived 2']);
   });
 });
 

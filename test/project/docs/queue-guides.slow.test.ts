@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { SendMessageCommand } from '@aws-sdk/client-sqs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { SqsHandler } from '../../../lib/index.ts';
-import { type Json, minutes } from '../../../lib/index.ts';
+import { type Json, minutes, seconds } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import type { Queue } from '../../../lib/queues/definition.ts';
 import { contextWithoutDeadline } from '../../support/sqs-events.ts';
@@ -53,6 +54,96 @@ describe.each(['shipments.ts', 'orders.ts', 'from-loop.ts'])('the handler in %s'
   );
 });
 
+/** Answers `fetch` during one test. */
+function serve(answer: typeof fetch): void {
+  const spy = vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
+  onTestFinished(() => spy.mockRestore());
+}
+
+describe('"Process a queue"', () => {
+  it.each([
+    ['delivers both events of an order', ['event-1', 'event-2'], 2],
+    ["against the advice: drops a change that has its order's id", ['order-1', 'order-1'], 1],
+  ])('%s', async (_, eventIds, count) => {
+    const requests = fakeServer();
+    await using local = await startQueue('shipments.ts', []);
+    class SQSClient {
+      send({ input }: SendMessageCommand) {
+        const { MessageBody = '', MessageGroupId = '', MessageDeduplicationId = '' } = input;
+        const settings = { group: MessageGroupId, dedupId: MessageDeduplicationId };
+        return local.queue.send(JSON.parse(MessageBody), settings);
+      }
+    }
+    type Sender = { sendOrder(eventId: string, order: object): Promise<void> };
+    const packages = { '@aws-sdk/client-sqs': { SendMessageCommand, SQSClient } };
+    const { sendOrder } = loadExample<Sender>('send-order.ts', { packages });
+
+    for (const eventId of eventIds) {
+      await sendOrder(eventId, { id: 'order-1', customerId: 'ada' });
+      await local.clock.advance(minutes(1));
+    }
+
+    expect(requests.map(({ id }) => id)).toEqual(repeat('order-1', count));
+  });
+
+  it.each([
+    ['gives up only on the bad order', 1, ['ada-2', 'ada-3'], 1],
+    ['against the advice: a batch makes dead letters of orders that never ran', 10, [], 3],
+  ])('%s', async (_, batchSize, shipped, deadLetters) => {
+    const requests = fakeServer(...repeat(500, 10));
+    const { handler } = loadExample<{ handler: SqsHandler }>('shipments.ts', { edits: [silence] });
+    const handlers = { 'shop.fifo': handler };
+    await using local = await startLocal({ handlers, batchSize, maxReceiveCount: 10 });
+    const queue = local.queue('shop.fifo');
+
+    for (const id of ['ada-1', 'ada-2', 'ada-3']) await queue.send({ id }, { group: 'ada' });
+    await local.runUntilIdle();
+
+    expect(requests.map(({ id }) => id)).toEqual([...repeat('ada-1', 10), ...shipped]);
+    expect(queue.deadLetters()).toHaveLength(deadLetters);
+  });
+
+  it.each<[string, Edit[], object]>([
+    [
+      'waits for a slow request before the retry',
+      [],
+      { shop: ['paid', 'paid', 'refunded'], crm: ['paid', 'refunded'] },
+    ],
+    [
+      'against the advice: Promise.all lets an old status arrive last',
+      [['allSettled', 'all']],
+      { shop: ['paid', 'refunded', 'paid'] },
+    ],
+    [
+      'against the advice: without the return, a failed request is lost',
+      [['return Promise', 'await Promise']],
+      { crm: ['refunded'] },
+    ],
+  ])('%s', async (_, edits, expected) => {
+    const saved = { shop: [] as unknown[], crm: [] as unknown[] };
+    const uncalled = new Set(['shop', 'crm']);
+    serve(async (url, init) => {
+      const host = String(url).includes('shop') ? 'shop' : 'crm';
+      const isFirst = uncalled.delete(host);
+      if (isFirst && host === 'crm') return new Response('', { status: 500 });
+      if (isFirst) await local.clock.sleep(seconds(30));
+      init?.signal?.throwIfAborted();
+      saved[host].push(init?.body);
+      return new Response();
+    });
+    const backoff: Edit = [
+      'schema:',
+      "backoff: require('lanekeeper/aws').exponentialBackoff({ minDelay: 10_000, maxDelay: 10_000 }), $&",
+    ];
+    const bodies = ['paid', 'refunded'].map((status) => ({ id: 'order-1', status }));
+    await using local = await startQueue('statuses.ts', bodies, silence, backoff, ...edits);
+
+    await local.clock.advance(minutes(2));
+
+    expect(saved).toMatchObject(expected);
+  });
+});
+
 describe('"Retries and dead letters"', () => {
   const timeout = new DOMException('no answer in time', 'TimeoutError');
 
@@ -97,6 +188,43 @@ describe('"Retries and dead letters"', () => {
 
     expect(requests.map(({ id }) => id).join(' ')).toMatch(/^(first )+second( second)*$/);
     expect(local.queue.deadLetters()).toMatchObject([{ code: 'timed-out' }]);
+  });
+
+  it.each<[string, Edit[], boolean]>([
+    ['deletes 3,000 files without a failed attempt', [], false],
+    [
+      'against the advice: a loop that ignores the time fails',
+      [['remaining() > seconds(15)', 'true']],
+      true,
+    ],
+  ])('%s', async (_, edits, hasFailed) => {
+    let filesLeft = 3_000;
+    serve(async (_url, init) => {
+      await local.clock.sleep(seconds(5), init?.signal ?? undefined);
+      init?.signal?.throwIfAborted();
+      filesLeft -= 100;
+      return Response.json({ filesLeft });
+    });
+    await using local = await startQueue('purges.ts', [{ customerId: 'ada' }], ...edits);
+
+    await local.runUntilIdle();
+
+    expect(filesLeft).toBe(0);
+    expect(local.telemetry('message-failed').length > 0).toBe(hasFailed);
+  });
+
+  it("runs the sender's copy of a dead letter after a newer message, even with inbox.id", async () => {
+    const requests = fakeServer(422);
+    const paid = { id: 'paid', cents: 100 };
+    const inbox: Edit = ['schema:', 'inbox: { id: ({ body }) => body.id }, $&'];
+    await using local = await startQueue('orders.ts', [paid, { ...paid, id: 'refunded' }], inbox);
+    await local.clock.advance(minutes(10));
+
+    await local.queue.send(paid, { group: 'customer-7' });
+    await local.runUntilIdle();
+
+    expect(requests.map(({ id }) => id)).toEqual(['paid', 'refunded', 'paid']);
+    expect(local.queue.deadLetters()).toHaveLength(1);
   });
 
   it('blocks a group, and sends it in order once the server accepts it', async () => {
