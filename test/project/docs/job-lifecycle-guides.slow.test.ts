@@ -1,0 +1,112 @@
+import { describe, expect, it } from 'vitest';
+import { days, type Job, minutes, seconds } from '../../../lib/index.ts';
+import { type Edit, fakeServer, hang, loadExample } from './examples.ts';
+import { startPartner, startShop } from './repairs.ts';
+
+describe('"Delete old jobs"', () => {
+  const request = { key: 'order-1', input: { customerId: 'ada', cents: 1200 } };
+
+  it.each<[string, Edit[], number[]]>([
+    ['ignores a key that is repeated after ten days', [], [1200]],
+    [
+      'against the advice: charges again with a retention of one day',
+      [['days(36)', 'days(1)']],
+      [1200, 1200],
+    ],
+  ])('%s', async (_, edits, charges) => {
+    const { renewal } = loadExample<{ renewal: Job }>('renewal.ts', { edits });
+    const partner = startPartner();
+    const { local } = startShop([renewal]);
+    await local.jobs.submit(renewal, request);
+    await local.clock.advance(days(10));
+
+    await local.jobs.submit(renewal, request);
+    await local.runUntilIdle();
+
+    expect(partner.list('charges').map(({ cents }) => cents)).toEqual(charges);
+  });
+
+  it('erases a job, skips a missing or erased one, and keeps the key taken', async () => {
+    const { renewal } = loadExample<{ renewal: Job }>('renewal.ts');
+    startPartner();
+    const { local } = startShop([renewal]);
+    const api = loadExample<{ handler(request: object): Promise<void> }>(
+      'erase-renewals.ts',
+      local,
+    );
+    await local.jobs.submit(renewal, request);
+    await local.runUntilIdle();
+
+    await api.handler({ orderIds: ['order-1', 'order-1', 'order-2'] });
+
+    const repeated = await local.jobs.submit(renewal, request);
+    expect(repeated).toMatchObject({ status: 'erased', created: false });
+  });
+});
+
+describe('"Report progress"', () => {
+  it('shows how many contacts are done while the job runs', async () => {
+    const { importContacts } = loadExample<{ importContacts: Job }>('import-contacts.ts');
+    const { local } = startShop([importContacts]);
+    const slowReply = hang(() => local);
+    fakeServer(Response.json({ id: 'ada' }), slowReply);
+    const input = [{ email: 'ada@example.com' }, { email: 'bob@example.com' }];
+
+    await local.jobs.submit(importContacts, { key: 'a', input });
+    await local.clock.advance(seconds(5));
+
+    const job = await local.jobs.get(importContacts, 'a');
+    expect(job).toMatchObject({ status: 'running', progress: { done: 1, total: 2 } });
+  });
+});
+
+describe('"Read, notify or cancel another job"', () => {
+  function startTrials(...edits: Edit[]) {
+    const { trial } = loadExample<{ trial: Job }>('trial.ts');
+    const packages = { './trial.ts': { trial } };
+    const { endTrial } = loadExample<{ endTrial: Job }>('end-trial.ts', { edits, packages });
+    startPartner();
+    const { jobs, clock } = startShop([trial, endTrial]).local;
+    return {
+      clock,
+      begin: () => jobs.submit(trial, { key: 'ada', input: { customerId: 'ada' } }),
+      end: () => jobs.submit(endTrial, { key: 'ada', input: { trialKey: 'ada' } }),
+      read: async () => ({
+        trial: await jobs.get(trial, 'ada'),
+        end: await jobs.get(endTrial, 'ada'),
+      }),
+    };
+  }
+
+  it.each([
+    [1, 'cancelled'],
+    [15, 'succeeded'],
+  ])('on day %i leaves the trial %s', async (day, status) => {
+    const { clock, begin, end, read } = startTrials();
+    await begin();
+    await clock.advance(days(day));
+
+    await end();
+    await clock.advance(minutes(1));
+
+    expect(await read()).toMatchObject({ trial: { status }, end: { status: 'succeeded' } });
+  });
+
+  it.each<[string, Edit[], string]>([
+    ['leaves a later trial alone', [], 'waiting'],
+    [
+      'against the advice: cancels a later trial if the catch is around the step',
+      [[/if \(!isFailure.*\s+}\s+}\)/, 'throw error; } }).catch(() => {})']],
+      'cancelled',
+    ],
+  ])('%s', async (_, edits, status) => {
+    const { clock, begin, end, read } = startTrials(...edits);
+    await end();
+    await clock.advance(seconds(2));
+
+    await begin();
+    await clock.advance(minutes(1));
+
+    expect(await read()).toMatchObject({ trial: { status }, end: { status: 'succeeded' } });
+  });
+});
