@@ -1,7 +1,6 @@
-// The last two rules of "Read in a job that has steps", followed and then broken.
+// The last two rules of "Read and change a row", followed and then broken.
 
-import { readFileSync } from 'node:fs';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import {
   defineJob,
@@ -29,21 +28,18 @@ async function pay(local: LocalEnvironment, ...eventIds: readonly string[]) {
 }
 
 describe('two jobs that store a value and then send it, beside payments', () => {
-  /** Makes the page's changes to its job `revalue`. */
-  function loadRevalue(announce: unknown, readsInStep: boolean): Job {
-    const page = readFileSync('docs/guides/read-and-change-a-row.md', 'utf8');
-    const [submission] = /\{ submit: announce[^`]+/.exec(page) ?? [];
+  /** Loads the page's first job, but lets it multiply by 10 and submit the given job. */
+  function loadAddInterest(announce: unknown, readsInStep: boolean): Job {
     const edits: Edit[] = [
-      ['export const revalue', "import { announce } from './announce.ts'; $&"],
-      ['uses: [', '$&announce, '],
-      ['writes: [', `$&${submission}, `],
+      [/export const announce.*?^\}\);/ms, "import { announce } from './announce.ts';"],
+      ['* 1.1', '* 10'],
       ['job.tables.get(wallets, key)', readsInStep ? "job.step('read', () => $&)" : '$&'],
     ];
     const packages = { './announce.ts': { announce } };
-    return loadExample<{ revalue: Job }>('revalue.ts', { edits, packages }).revalue;
+    return loadExample<{ addInterest: Job }>('add-interest.ts', { edits, packages }).addInterest;
   }
 
-  async function simulateSends({ hasGroup, readsInStep }: typeof advice) {
+  function simulateSends({ hasGroup, readsInStep }: typeof advice) {
     let local: LocalEnvironment;
     const sent = new Map<string, number>();
     const announce = defineJob({
@@ -57,18 +53,18 @@ describe('two jobs that store a value and then send it, beside payments', () => 
           sent.set(idempotencyKey, job.input.cents);
         }),
     });
-    const revalue = loadRevalue(announce, readsInStep);
-    using fetch = vi.spyOn(globalThis, 'fetch');
-    fetch.mockImplementation(async () => Response.json({ id: 'q-1', rate: 10 }));
-    return await simulate({
-      jobs: [revalue, announce],
+    const addInterest = loadAddInterest(announce, readsInStep);
+    return simulate({
+      jobs: [addInterest, announce],
       queues: [payments],
       seeds: 100,
       async scenario(started) {
         local = started;
         sent.clear();
         await local.tables.commit([{ put: wallets, item: { ...ada, cents: 100 } }]);
-        await Promise.all(['a', 'b'].map((key) => local.jobs.submit(revalue, { key, input: ada })));
+        await Promise.all(
+          ['a', 'b'].map((key) => local.jobs.submit(addInterest, { key, input: ada })),
+        );
         await pay(local, 'x', 'y', 'z');
       },
       async check() {

@@ -1,6 +1,5 @@
-// The two jobs of "Read in a job that has steps", as the page has them, and edited to break each of its rules.
+// The first two jobs of "Read and change a row", as the page has them, and edited to break each of its rules.
 
-import { readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { days, type Job, type Queue, seconds, type Table } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
@@ -190,10 +189,9 @@ it.each(['pay-out-all.ts', 'revalue.ts'])(
 );
 
 describe('the condition for a default that was never stored', () => {
-  const page = readFileSync('docs/guides/read-and-change-a-row.md', 'utf8');
-  const [condition] = /when: \[\{ paidOut[^`]+/.exec(page) ?? [];
   const job = loadJob('revalue.ts', [
-    [/set: .*/, `set: { cents: 0, paidOut: wallet.paidOut + 10 }, ${condition} }]`],
+    ['const Quote', "import { matchPaidOut } from './match-paid-out.ts'; const Quote"],
+    [/set: .*/, 'set: { cents: 0, paidOut: wallet.paidOut + 10 }, when: matchPaidOut(wallet) }]'],
   ]);
 
   /** Starts the jobs on a wallet that a payment has created. They have read it, but not yet written. */
@@ -215,6 +213,16 @@ describe('the condition for a default that was never stored', () => {
 
     expect(local.telemetry('attempt-failed')).toHaveLength(1);
     expect(local.row('wallets', ada)).toEqual({ ...ada, cents: 0, paidOut: 20 });
+  });
+
+  it('against the advice: fails if it only compares with the default', async () => {
+    await using local = await startJobs();
+
+    const commit = local.tables.commit([
+      { check: wallets, key: ada, when: { paidOut: { eq: 0 } } },
+    ]);
+
+    await expect(commit).rejects.toMatchObject({ code: 'condition-failed' });
   });
 
   it("doesn't bring back a deleted wallet", async () => {
