@@ -179,6 +179,40 @@ describe('a list that may be missing', () => {
   });
 });
 
+it("a query returns a year's last three months, newest first", async () => {
+  type Example = { monthlySums: Table; readLastMonths(...args: unknown[]): Promise<object[]> };
+  const { monthlySums, readLastMonths } = loadExample<Example>('monthly-sums.ts');
+  await using local = await startWith(monthlySums);
+  for (const month of ['2026-01', '2026-02', '2026-03', '2026-04', '2027-01'])
+    await local.tables.commit([{ put: monthlySums, item: { ownerId: 'ada', month, cents: 1 } }]);
+
+  const rows = await readLastMonths(local.tables, 'ada', '2026');
+
+  expect(rows).toMatchObject([{ month: '2026-04' }, { month: '2026-03' }, { month: '2026-02' }]);
+});
+
+it.each<[string, Edit[], object]>([
+  ['a renamed payee keeps her account encrypted', [], {}],
+  [
+    'against the advice: a put of the whole payee reveals it',
+    [['iban, ...', '...']],
+    { iban: 'DE89' },
+  ],
+])('%s', async (_, edits, revealed) => {
+  type Example = { payees: Table; rename(payee: unknown, name: string): object };
+  const { payees, rename } = loadExample<Example>('payees.ts', {
+    edits: [[/declare function.*/, 'const decrypt = atob;'], ...edits],
+  });
+  await using local = await startWith(payees);
+  const item = { ...key, name: 'Ada', sealed: btoa('DE89') };
+  await local.tables.commit([{ put: payees, item }]);
+
+  const payee = await local.tables.get(payees, key);
+  await local.tables.commit([{ put: payees, item: rename(payee, 'Ada King') }]);
+
+  expect(local.row('payees', key)).toEqual({ ...item, name: 'Ada King', ...revealed });
+});
+
 describe('a decrypted value', () => {
   const item = Key.extend({ sealed: z.string() }).transform((row) => ({
     ...row,

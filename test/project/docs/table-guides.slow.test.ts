@@ -8,9 +8,6 @@ describe('"Read and write your tables"', () => {
   const { payOut } = loadExample<{ payOut: Job }>('pay-out.ts');
   const { totalCents } = loadExample<{ totalCents: Job }>('total-cents.ts');
   const ada = { ownerId: 'ada' };
-  const walletsWithBonus = `
-    const item = z.object({ ownerId: z.string(), cents: z.number().default(3) });
-    export const wallets = require('lanekeeper').defineTable({ name: 'wallets', item, partitionKey: 'ownerId' });`;
 
   loadExample('pay-out.test.ts');
 
@@ -35,30 +32,24 @@ describe('"Read and write your tables"', () => {
     expect(await local.tables.get(wallets, ada)).toMatchObject({ cents: 0 });
   });
 
-  it.each([
-    ["keeps a default of 3 with `when: 'exists'`", ", when: 'exists'", 23],
-    ['loses a default of 3 without a condition', '', 20],
-  ])('a payment that comes before a repeated sign-up %s', async (_, condition, cents) => {
-    const edits: Edit[] = [
-      ["import { wallets } from './wallets.ts';", walletsWithBonus],
-      ['add: { cents }', `$&${condition}`],
-    ];
-    const edited = loadExample<{ payments: Queue; wallets: Table }>('payments.ts', { edits });
-    await using local = await startLocal({ queues: [edited.payments] });
-    const signUp = () =>
-      local.tables
-        .commit([{ put: edited.wallets, item: ada, when: 'absent' }])
-        .catch((error) => expect(error).toMatchObject({ code: 'condition-failed' }));
+  it.each<[string, Edit[], number]>([
+    ['an early top-up keeps the free credits, although the registration is repeated', [], 23],
+    ['against the advice: a top-up without a condition loses them', [[", when: 'exists'", '']], 20],
+  ])('%s', async (_, edits, credits) => {
+    type Queues = { registrations: Queue; topUps: Queue };
+    const { registrations, topUps } = loadExample<Queues>('credits.ts', { edits });
+    await using local = await startLocal({ queues: [registrations, topUps] });
+    const id = 'ada';
 
-    await local
-      .queue(edited.payments)
-      .send({ eventId: 'e-1', accountId: 'ada', cents: 20 }, { group: 'ada' });
+    await local.queue(topUps).send({ eventId: 'e-1', id, credits: 20 }, { group: id });
     await local.clock.advance(seconds(1));
-    await signUp();
-    await local.runUntilIdle();
-    await signUp();
+    for (let copy = 0; copy < 2; copy++) {
+      await local.queue(registrations).send({ id }, { group: id });
+      await local.runUntilIdle();
+    }
 
-    expect(local.row('wallets', ada)).toEqual({ ...ada, cents });
+    expect(local.row('members', { id })).toEqual({ id, credits });
+    expect(local.queue(registrations).deadLetters()).toEqual([]);
   });
 
   it('withdraws once, although the worker crashes and the bank fails', async () => {
