@@ -210,11 +210,56 @@ describe('"Messages that come twice, late or early"', () => {
     expect(service.listDeadLetters()).toEqual([]);
   });
 
+  it('against the advice: a handler that adds each amount counts a repeated payment', async () => {
+    await using service = startService(
+      loadService(
+        [/if \(isDeepStrictEqual.*/, ''],
+        [
+          'countCents(after) - countCents(before)',
+          "event.type === 'paid' ? event.cents : -event.cents",
+        ],
+      ),
+    );
+    await service.signUp();
+
+    await service.send(paid, refunded, { ...paid, eventId: 'new-1' });
+
+    expect(readBalance(service)).toBe(1_600);
+  });
+
+  it.each([
+    ['misses a refund', refunded, 900],
+    ["doubles with its payment's event", paid, 1_800],
+  ])('against the advice: an imported balance %s', async (_, event, balance) => {
+    await using service = startService();
+    await service.tables.commit([
+      { put: service.accounts, item: { ...ada, name: 'Ada', cents: 900 } },
+    ]);
+
+    await service.send(event);
+
+    expect(readBalance(service)).toBe(balance);
+  });
+
+  it('against the advice: a refund that other code writes into the row never counts', async () => {
+    await using service = startService();
+    await service.signUp();
+    await service.send(paid);
+
+    await service.tables.commit([
+      { update: service.ledger, key: ids, set: { refunds: { 'r-1': 200 } } },
+    ]);
+    await service.send(refunded);
+
+    expect(readBalance(service)).toBe(900);
+  });
+
   it('applies an ignored event only once it has a new id', async () => {
-    const deployed = { ignoresRefunds: true, suffix: '' };
+    const deployed = { ignoresRefunds: true, hasNewId: false };
     const edits: Edit[] = [
       ['const Customer', "import { deployed } from 'deployed';\n$&"],
-      ['body.eventId', "$& + (body.type === 'refunded' ? deployed.suffix : '')"],
+      ['const Customer', "import { getInboxId } from './inbox-id.ts'; $&"],
+      ['=> body.eventId', '=> (deployed.hasNewId ? getInboxId({ body }) : body.eventId)'],
       ['const key', "if (deployed.ignoresRefunds && event.type === 'refunded') return;\n$&"],
     ];
     await using service = startService(
@@ -226,7 +271,7 @@ describe('"Messages that come twice, late or early"', () => {
     deployed.ignoresRefunds = false;
     await service.send(paid, refunded);
     expect(readBalance(service)).toBe(900);
-    deployed.suffix = ':2';
+    deployed.hasNewId = true;
     await service.send(paid, refunded);
 
     expect(readBalance(service)).toBe(700);
