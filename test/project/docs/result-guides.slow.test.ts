@@ -75,6 +75,44 @@ describe('"Keep only the newest result"', () => {
     expect(result).toMatchObject({ kind: 'passed' });
   });
 
+  it.each<[string, Edit[], string, string]>([
+    ['publishes version 3 of 1, 3 and 2', [], 'text 3', 'memo:2'],
+    [
+      'against the advice: publishes 2 without the comparison',
+      [[/if \(current &&.*/, '']],
+      'text 2',
+      'memo:3',
+    ],
+  ])('%s', async (_, edits, page, lastObsolete) => {
+    const { render } = loadService(...edits);
+    await using local = await startLocal({ jobs: [render] });
+
+    for (const version of [1, 3, 2]) await submit(local, render, version);
+
+    expect(await readAfterCleanup(local)).toBe(page);
+    expect(local.events(render).map(({ data }) => data)).toEqual([
+      {},
+      { obsoleteJobKey: 'memo:1' },
+      { obsoleteJobKey: lastObsolete },
+    ]);
+  });
+
+  it('against the advice: loses a preview that version 3 has taken from version 1', async () => {
+    const { render } = loadService([
+      'job.key, files }',
+      'job.key, files: { ...files, preview: current?.files.preview ?? files.preview } }',
+    ]);
+    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
+
+    for (const version of [1, 3]) await submit(local, render, version);
+    await local.clock.advance(days(2));
+
+    const { files } = local.row('documents', { id: 'memo' }) as { files: Record<string, string> };
+    const keys = await listKeys(local.backend.bucket);
+    expect(keys).toContain(files['page']);
+    expect(keys).not.toContain(files['preview']);
+  });
+
   it('keeps the newest file if an operator retries an old version', async () => {
     const { render } = loadService();
     await using local = await startLocal({ jobs: [render] });
@@ -271,6 +309,20 @@ describe('"Keep only the newest result"', () => {
 
     expect(await listKeys(local.backend.bucket)).toEqual([]);
   });
+});
+
+it("a receipt's row names the promoted file, and the file of a crashed attempt is deleted", async () => {
+  const { writeReceipt } = loadExample<{ writeReceipt: Job }>('write-receipt.ts');
+  await using local = await startLocal({ jobs: [writeReceipt] });
+  local.faults.crash({ at: 'write', when: 'after' });
+
+  await local.jobs.submit(writeReceipt, { key: 'a', input: { orderId: 'a', cents: 900 } });
+  await local.clock.advance(days(2));
+
+  const fileKey = String(local.row('receipts', { orderId: 'a' })?.['fileKey']);
+  expect(local.events(writeReceipt)).toMatchObject([{ data: { fileKey }, job: { generation: 2 } }]);
+  expect(await listKeys(local.backend.bucket)).toEqual([fileKey]);
+  expect(await text(local.jobs.getFile(writeReceipt, fileKey).open())).toBe('Paid: 900 cents');
 });
 
 describe('the test in "Export in pages"', () => {
