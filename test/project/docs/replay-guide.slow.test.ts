@@ -1,0 +1,87 @@
+// "Process old events", with the page's commands and values.
+
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { type Consumer, days, type Job } from '../../../lib/index.ts';
+import { applyEdit, type Edit, fakeServer, loadExample } from './examples.ts';
+import { type Shop, startShop } from './repairs.ts';
+
+const page = readFileSync('docs/guides/react-to-a-finished-job.md', 'utf8');
+const [replay = '', namedReplay = ''] = page.match(/outbox replay .*/g) ?? [];
+const { invoice } = loadExample<{ invoice: Job }>('invoice.ts');
+
+const loadConsumer = <Name extends string>(name: Name, ...edits: readonly Edit[]) =>
+  loadExample<Record<Name, Consumer>>(`${name}.ts`, { edits })[name];
+
+async function finishInvoices(...consumers: readonly Consumer[]) {
+  const requests = fakeServer();
+  const shop = startShop([invoice], consumers);
+  for (const [key, cents] of Object.entries({ 'order-1': 1200, 'order-2': 800 }))
+    await shop.local.jobs.submit(invoice, { key, input: { customerId: 'ada', cents } });
+  await shop.local.runUntilIdle();
+  const listMailKeys = () =>
+    requests.filter(({ id }) => id === 'invoice-mails').map(({ key }) => key);
+  return { ...shop, listMailKeys };
+}
+
+describe('a replay for a total', () => {
+  const withoutTotal: Edit = ['[list, total]', '[list]'];
+  const readTotal = ({ local }: Shop) =>
+    local.row('customers', { pk: 'ada', sk: 'total' })?.['cents'];
+
+  it.each<[string, Edit, number]>([
+    ['counts the old invoices once, although it runs twice', withoutTotal, 2000],
+    [
+      'corrects nothing in the same table',
+      ['add: { cents: event.data.cents }', 'add: { cents: 1 }'],
+      2,
+    ],
+    ['against the advice: counts again after a renaming', ["name: 'total'", "name: 'sum'"], 4000],
+  ])('%s', async (_, oldCode, total) => {
+    const shop = await finishInvoices(loadConsumer('overview', oldCode));
+
+    shop.deploy(loadConsumer('overview'));
+    await shop.operate(replay, replay);
+
+    expect(readTotal(shop)).toBe(total);
+  });
+
+  it('lacks an erased invoice', async () => {
+    const shop = await finishInvoices(loadConsumer('overview', withoutTotal));
+    await shop.local.jobs.erase(invoice, 'order-1');
+
+    shop.deploy(loadConsumer('overview'));
+    await shop.operate(replay);
+
+    expect(readTotal(shop)).toBe(800);
+  });
+});
+
+describe('the mailer', () => {
+  it.each([
+    ['skips a replay for another consumer', replay, 2],
+    [
+      'against the advice: repeats old emails without --for',
+      applyEdit(replay, [' --for overview', '']),
+      4,
+    ],
+  ])('%s', async (_, command, mails) => {
+    const shop = await finishInvoices(loadConsumer('overview'), loadConsumer('mailer'));
+    await shop.local.clock.advance(days(45));
+
+    await shop.operate(command);
+
+    expect(shop.listMailKeys()).toHaveLength(mails);
+  });
+
+  it('processes a named replay once, with the same id and the name', async () => {
+    const shop = await finishInvoices(
+      loadConsumer('mailer', ['event.id', "$& + (event.replayAs ?? '')"]),
+    );
+
+    await shop.operate(namedReplay, namedReplay);
+
+    const [first, , ...repeated] = shop.listMailKeys();
+    expect(repeated).toEqual([`${first}fixed-template`]);
+  });
+});
