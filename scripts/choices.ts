@@ -78,6 +78,10 @@ const docs = {
   ),
   preview: choice('serve the built site', 'node scripts/docs/preview.ts'),
   costs: choice('recalculate the cost page', `${node} scripts/costs/main.ts`),
+  settings: choice(
+    'rewrite the page of settings',
+    'vitest run test/project/docs/settings.slow.test.ts --update',
+  ),
   telemetry: choice(
     'rewrite the page of logs and metrics',
     'vitest run test/project/docs/telemetry.test.ts --update',

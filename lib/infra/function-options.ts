@@ -35,7 +35,7 @@ export interface FunctionOptions
   readonly role?: iam.IRole;
   /** `ARM_64` costs a fifth less per second. Layers and native packages must match. @default Architecture.X86_64 */
   readonly architecture?: lambda.Architecture;
-  /** @default RetentionDays.ONE_MONTH */
+  /** How long CloudWatch keeps the function's logs. @default RetentionDays.ONE_MONTH */
   readonly logRetention?: logs.RetentionDays;
 }
 

@@ -1,0 +1,97 @@
+import { relative } from 'node:path';
+import ts from 'typescript';
+
+/** The heading of each table, and the type whose properties it lists, or the function that takes them. */
+const sections = {
+  'Settings of `defineConfig`': 'Config',
+  'Settings of `defineJob`': 'JobSettings',
+  "Settings in a job's `group`": 'GroupSettings',
+  "Settings in a job's `limit`": 'LimitSettings',
+  "Settings of each of a job's `schedules`": 'ScheduleSettings',
+  'Settings in `retry`': 'RetrySettings',
+  'Settings of `defineQueue`': 'defineQueue',
+  "Settings in a queue's `inbox`": 'Inbox',
+  'Settings of `defineConsumer`': 'ConsumerSettings',
+  'Settings of `snapshotProjection`': 'snapshotProjection',
+  'Settings of `deltaProjection`': 'deltaProjection',
+  'Settings of `defineTable`': 'TableSettings',
+  'Settings of `fifoHandler`': 'FifoHandlerSettings',
+  'Settings of `exponentialBackoff`': 'BackoffSettings',
+  'Settings of `streamHandler`': 'StreamSettings',
+  'Settings of `onAws`': 'AwsSettings',
+  'Settings of `createPostgres`': 'PostgresSettings',
+  'Settings of `startWorker`': 'WorkerSettings',
+  'Settings of `tracingObserver`': 'TracingSettings',
+  'Props of `Lanekeeper`': 'LanekeeperProps',
+  'Props in `functionDefaults` and `functions`': 'FunctionOptions',
+  'Props for a queue in `functions`': 'QueueOptions',
+  'Props of `QueueFunction`': 'QueueFunctionProps',
+  'Settings of `startLocal`': 'LocalSettings',
+  'Settings of `simulate`': 'SimulateSettings',
+};
+
+const entryPoints = ['.', 'aws', 'postgres', 'worker', 'core/opentelemetry', 'infra', 'local'];
+
+/** Returns the generated part of docs/reference/settings.md. */
+export function renderSettings(): string {
+  const files = entryPoints.map((folder) => `lib/${folder}/index.ts`);
+  const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, strict: true });
+  const checker = program.getTypeChecker();
+  const tables = Object.entries(sections).map(([heading, name]) => {
+    const declaration = findExport(program, name);
+    const link = relative('docs/reference', declaration.getSourceFile().fileName);
+    const parameter = ts.isFunctionDeclaration(declaration) ? declaration.parameters[0] : undefined;
+    const settings = checker.getTypeAtLocation(parameter ?? declaration).getProperties();
+    const cdkNames = settings
+      .filter(isFromCdk)
+      .map((setting) => `\`${setting.name}\``)
+      .join(', ');
+    return [
+      `## ${heading}\n`,
+      `[\`${name}\`](${link}) has the details.\n`,
+      '| Name | Meaning | Default |',
+      '|---|---|---|',
+      ...settings
+        .filter((setting) => !isFromCdk(setting))
+        .map((setting) => renderRow(setting, checker)),
+      ...(cdkNames ? [`\nThese props are those of CDK's \`NodejsFunction\`: ${cdkNames}.`] : []),
+    ].join('\n');
+  });
+  return tables.join('\n\n');
+}
+
+function findExport(program: ts.Program, name: string): ts.Declaration {
+  const declaration = program
+    .getSourceFiles()
+    .filter((file) => !file.isDeclarationFile)
+    .flatMap((file) => file.statements)
+    .filter(
+      (node) =>
+        ts.isInterfaceDeclaration(node) ||
+        ts.isTypeAliasDeclaration(node) ||
+        ts.isFunctionDeclaration(node),
+    )
+    .find((node) => node.name?.text === name && node.getText().startsWith('export'));
+  if (!declaration) throw new Error(`lib/ exports no ${name}. Update the list of sections`);
+  return declaration;
+}
+
+const isFromCdk = ({ declarations = [] }: ts.Symbol): boolean =>
+  declarations.some((node) => node.getSourceFile().fileName.includes('aws-cdk-lib'));
+
+/** Shows the first paragraph of a setting's docstring with any list below it, and its `@default`. */
+function renderRow(setting: ts.Symbol, checker: ts.TypeChecker): string {
+  const meaning = toCell(setting.getDocumentationComment(checker));
+  const tag = setting.getJsDocTags(checker).find((tag) => tag.name === 'default');
+  const isOptional = setting.flags & ts.SymbolFlags.Optional;
+  return `| \`${setting.name}\` | ${meaning} | ${isOptional ? toCell(tag?.text) : 'required'} |`;
+}
+
+function toCell(parts: ts.SymbolDisplayPart[] | undefined): string {
+  const [paragraph = ''] = ts.displayPartsToString(parts).replaceAll(/\n+- /g, ' ').split('\n\n');
+  return paragraph
+    .replaceAll(/\s+/g, ' ')
+    .replaceAll('|', '\\|')
+    .replaceAll(/\{@link (\S+?) ?\}/g, '`$1`')
+    .replaceAll(/docs\/(\S+\.md)/g, '[$1](../$1)');
+}
