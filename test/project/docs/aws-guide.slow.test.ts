@@ -1,5 +1,6 @@
 import * as cdk from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
+import ordersConfig from '../../../functions/orders/lanekeeper.config.ts';
 import { type Config, type Consumer, type Job, minutes, type Queue } from '../../../lib/index.ts';
 import {
   createApp,
@@ -121,6 +122,16 @@ describe('the guides for an existing account', () => {
         RedrivePolicy: {},
       },
     );
+  });
+});
+
+describe('"Send messages from a PostgreSQL transaction"', () => {
+  it('gives the network and the secret to the relay, both workers and the API', () => {
+    const template = synthesizeExample('postgres-stack.ts', ordersConfig);
+
+    const Environment = { Variables: { DATABASE_SECRET: 'shop/database' } };
+    template.resourcePropertiesCountIs('AWS::Lambda::Function', { VpcConfig: {}, Environment }, 4);
+    expect(JSON.stringify(template).match(/secretsmanager:GetSecretValue/g)).toHaveLength(4);
   });
 });
 

@@ -20,7 +20,7 @@ describe('a guide', () => {
   });
 });
 
-describe.each(['invoice.test.ts', 'queues.test.ts', 'shipments.test.ts'])(
+describe.each(['invoice.test.ts', 'queues.test.ts', 'shipments.test.ts', 'crash.test.ts'])(
   '%s of "Test it"',
   (name) => {
     loadExample(name);
