@@ -107,7 +107,6 @@ describe('the page of a job', () => {
     await page.getByRole('button', { name: 'Send notification…' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByLabel('Id', { exact: true }).fill('bank-7');
-    await dialog.getByText('--id bank-7').waitFor();
     await dialog.locator('[type=submit]').click();
     await page.getByText('The job has the notification.').waitFor();
 

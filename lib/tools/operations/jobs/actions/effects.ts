@@ -54,7 +54,10 @@ export function listRetryEffects(
     saved &&
       say`${saved}, and won't run again${hasEnded(job) && ', even if that work was undone'}.`,
     job.status === 'cancelled' &&
-      say`A consumer of its cancel may undo its work, so let that finish first.${from === undefined && ' If work was undone, retry from the first undone step instead, with --from.'}`,
+      say`A consumer of its cancel may undo its work, as by a refund. Let it finish, and look in your partner's records, because lanekeeper can't see what was undone.`,
+    job.status === 'cancelled' &&
+      from === undefined &&
+      say`If work was undone, retry from a step instead, and name the first undone one with --from.`,
     hasEnded(job) && describeOldNotifications(job),
     hasEnded(job) &&
       failed.length > 0 &&
@@ -68,7 +71,7 @@ function listNewRunEffects(job: JobRow, hasNewInput: boolean): readonly Text[] {
   return listPresent(
     say`It runs again with ${hasNewInput ? 'the new' : 'the same'} input, and its failures count from zero.`,
     hasNewInput &&
-      say`The new input changes no idempotency key, so a partner that has seen one may repeat its old answer.`,
+      say`The new input itself changes no idempotency key, so a partner that has seen one may repeat its old answer.`,
     job.group !== undefined && say`It ${place} the group ${linkGroup(job)}.`,
   );
 }

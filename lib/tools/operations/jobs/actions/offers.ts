@@ -80,7 +80,7 @@ function listOffersToRunAgain(job: JobRow): readonly Offer[] {
       ...choice,
       force: isCancelled,
     });
-  if (job.replaysFailure) retries.reverse();
+  if (force) retries.reverse();
   if (isCancelled) return retries;
   return [...retries, { kind: 'correct', label: 'Correct the input', job: seen, ...choice }];
 }

@@ -18,7 +18,7 @@ const createOutcome = (kind: ActionOutcome['kind'], message: string): ActionOutc
 const missing = createOutcome('refused', 'There is no such job. Look for it in the list of jobs.');
 
 const cancelledChildAdvice =
-  'If its parent needs it, wait until its consumers have finished, and retry it with --force. That keeps its saved steps, so if work was undone, also name the first undone step with --from.';
+  'If its parent needs it, wait until its consumers have finished, and retry it with --force. That keeps its saved steps, so if work was undone, as by a refund, also name the first undone step with --from.';
 
 /** @param existing - the job that had the key already */
 export function describeSubmission(existing: JobRow | undefined): ActionOutcome {
