@@ -4,7 +4,7 @@ import { defineConfig, type MarkdownRenderer } from 'vitepress';
 import manifest from '../../../package.json' with { type: 'json' };
 import { findGitHubRepository } from '../../../scripts/release/problems.ts';
 import { accessibleTheme } from './accessible-theme.ts';
-import { linkToRepository } from './repository-links.ts';
+import { linkToApi, linkToRepository } from './repository-links.ts';
 import { buildApiSidebar, buildSidebar } from './sidebar.ts';
 
 const docsFolder = fileURLToPath(new URL('../..', import.meta.url));
@@ -24,7 +24,11 @@ export default defineConfig({
     attrs: { disable: true },
     languageAlias: { mts: 'ts', cts: 'ts' },
     theme: { light: 'github-light-high-contrast', dark: 'github-dark-default' },
-    config: (markdown) => markdown.use(linkToRepository, repositoryUrl).use(replaceEmptyHeaders),
+    config: (markdown) =>
+      markdown
+        .use(linkToApi, docsFolder)
+        .use(linkToRepository, repositoryUrl)
+        .use(replaceEmptyHeaders),
   },
   transformPageData({ relativePath, frontmatter }) {
     // These pages are not read in order, so they have no next page.

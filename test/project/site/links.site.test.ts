@@ -30,6 +30,12 @@ describe('a link within the site', () => {
     expect([...pages].flatMap(([page, html]) => findDeadLinks(page, html))).toEqual([]);
   });
 
+  it('leads to the API page of a symbol, where the Markdown names its source file', () => {
+    expect(pages.get('/guides/run-a-job.html')).toContain(
+      '<a href="/reference/api/lanekeeper/functions/defineJob.html"><code>defineJob</code></a>',
+    );
+  });
+
   it('is reported if its file or anchor is missing', () => {
     expect(findDeadLinks('/faq.html', '<a href="/"><a href="/#no"><img src="no.svg">')).toEqual([
       '/faq.html: /#no',
