@@ -25,7 +25,9 @@ import { checkUses, type Usable } from './tables/uses.ts';
  *   name: 'greet',
  *   input: z.object({ name: z.string() }),
  *   async run(job) {
- *     const file = await job.writeFile('hello.txt', `hello ${job.input.name}`, { contentType: 'text/plain' });
+ *     const file = await job.writeFile('hello.txt', `hello ${job.input.name}`, {
+ *       contentType: 'text/plain',
+ *     });
  *     return job.complete({ file, output: { letters: job.input.name.length } });
  *   },
  * });

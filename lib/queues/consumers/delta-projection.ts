@@ -101,7 +101,11 @@ interface ResyncResult {
  *   events: exportJob,
  *   name: 'totals',
  *   table: 'totals',
- *   change: (event) => ({ kind: 'add', key: { pk: event.job.groupId, sk: 'sum' }, add: { [event.type]: 1 } }),
+ *   change: (event) => ({
+ *     kind: 'add',
+ *     key: { pk: event.job.groupId, sk: 'sum' },
+ *     add: { [event.type]: 1 },
+ *   }),
  * });
  */
 export function deltaProjection<

@@ -50,7 +50,11 @@ export type SnapshotChange<Key = KeyOf<string>> = { readonly key: Key } & (
  *   events: exportJob,
  *   name: 'statuses',
  *   table: 'statuses',
- *   change: (event) => ({ kind: 'put', key: { pk: event.job.id, sk: 'row' }, fields: { type: event.type } }),
+ *   change: (event) => ({
+ *     kind: 'put',
+ *     key: { pk: event.job.id, sk: 'row' },
+ *     fields: { type: event.type },
+ *   }),
  * });
  */
 export function snapshotProjection<

@@ -163,7 +163,7 @@ export class TempProject {
 export function readPage(path: string) {
   const text = readFileSync(path, 'utf8');
   const blocks = [...text.matchAll(/^```ts\n\/\/ (\S+)\n(.*?)^```/gms)];
-  const lines = text.split('\n');
+  const lines = text.replaceAll(/\\\n */g, '').split('\n');
   return {
     files: blocks.map(([, name = '', code = '']) => ({ name, code })),
     findCommand(start: string): string {
