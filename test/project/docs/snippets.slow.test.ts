@@ -154,16 +154,26 @@ describe('an example', () => {
     expect(errors).toContainEqual(expect.stringMatching(/^nowhere\.md:8: Type '/));
   });
 
+  it('has at most 100 characters in a line, which fit into the column of the site', () => {
+    const longLines = [...pageSnippets, ...docstringSnippets].flatMap(({ file, line, code }) =>
+      code.split('\n').flatMap((text, i) => (text.length > 100 ? [`${file}:${line + i}`] : [])),
+    );
+
+    expect(longLines).toEqual([]);
+  });
+
   it('is extracted from every code block and every @example tag', () => {
     const tags = sources.flatMap((file) => [
       ...readFileSync(file, 'utf8').matchAll(/^ *\* @example\b/gm),
     ]);
     const fences = pages.flatMap((file) => [
-      ...readFileSync(file, 'utf8').matchAll(/^ *```(ts|typescript|js|javascript)\b/gm),
+      ...readFileSync(file, 'utf8').matchAll(/^[ >]*```(ts|typescript|js|javascript)\b/gm),
     ]);
 
     expect(pageSnippets.length).toBeGreaterThanOrEqual(3);
-    expect(pageSnippets).toHaveLength(fences.length);
+    expect(pageSnippets, 'a block must start with ```ts, outside lists and callouts').toHaveLength(
+      fences.length,
+    );
     expect(docstringSnippets.length).toBeGreaterThanOrEqual(4);
     expect(docstringSnippets).toHaveLength(tags.length);
   });

@@ -11,9 +11,9 @@ afterAll(async () => {
   site.close();
 });
 
-const viewports = { desktop: { width: 1440, height: 900 }, phone: { width: 375, height: 740 } };
+const viewports = { desktop: { width: 1360, height: 900 }, phone: { width: 375, height: 740 } };
 
-/** All written pages, and one generated page of each kind. */
+/** All written pages, one generated page of each kind, and one with a long type. */
 const paths = [
   ...globSync('**/*.html', {
     cwd: siteFolder,
@@ -24,6 +24,7 @@ const paths = [
     'functions/fifoHandler',
     'interfaces/JobSettings',
     'classes/Failure',
+    'type-aliases/ConsumerSettings',
     'type-aliases/JobView',
   ].map((name) => `reference/api/lanekeeper/${name}.html`),
 ];
@@ -52,6 +53,13 @@ describe('the search', () => {
     ['rate limit', '/guides/limit-jobs-per-customer.html'],
     ['exactly once', '/guides/charge-once.html'],
     ['debounce', '/guides/run-on-a-schedule.html'],
+    ['saga', '/guides/undo-failed-work.html'],
+    ['optimistic locking', '/guides/read-and-change-a-row.html'],
+    ['deterministic', '/guides/steps.html'],
+    ['exponential backoff', '/guides/retry-and-dead-letters.html'],
+    ['environment variable', '/reference/settings.html'],
+    ['send a message', '/guides/process-a-queue.html'],
+    ['troubleshooting', '/guides/runbook.html'],
   ])('for "%s" lists %s first', async (words, path) => {
     await using page = await openSite('desktop', 'light');
 
@@ -61,7 +69,7 @@ describe('the search', () => {
     expect(await page.locator('.results a').first().getAttribute('href')).toContain(path);
   });
 
-  it.each(['DLQ', 'exponential backoff', 'idempotency', 'exactly once', 'cron', 'fan-out'])(
+  it.each(['DLQ', 'idempotency', 'exactly once', 'cron', 'fan-out'])(
     'finds a guide for "%s"',
     async (words) => {
       await using page = await openSite('desktop', 'light');
@@ -91,6 +99,18 @@ describe.each([
     }
     expect(await page.pageErrors()).toEqual([]);
   });
+});
+
+it('cuts off no TypeScript at desktop width', { timeout: 600_000 }, async () => {
+  await using page = await openSite('desktop', 'light');
+  for (const path of paths) {
+    await navigate(page, path);
+    const cutOff = await page.evaluate(`
+      [...document.querySelectorAll('.language-ts pre')]
+        .filter((block) => block.scrollWidth > block.clientWidth)
+        .map((block) => block.textContent.slice(0, 60))`);
+    expect.soft(cutOff, path).toEqual([]);
+  }
 });
 
 async function openSite(width: keyof typeof viewports, colorScheme: 'light' | 'dark') {
