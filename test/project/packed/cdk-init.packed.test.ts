@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
 import { applyEdit } from '../docs/examples.ts';
+import { delayStart } from './starting-emulator.ts';
 import { readPage, TempProject } from './temp-project.ts';
 
 const page = readPage('docs/first-handler.md');
@@ -77,12 +78,12 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
     expect(await project.shell('npx vitest run outage')).toContain('Tests  1 passed (1)');
   });
 
-  it('passes the test of "Your first handler" on MiniStack', async () => {
+  it('passes the test of "Your first handler" on a MiniStack that is still starting', async () => {
     const emulator = await startMiniStack();
     onTestFinished(() => emulator.stop());
     const variables = applyEdit(page.findCommand('export AWS_'), [
       'http://127.0.0.1:4566',
-      emulator.endpoint,
+      await delayStart(emulator),
     ]);
 
     const output = await project.shell(`${variables}; ${page.findCommand('npx vitest')}`);

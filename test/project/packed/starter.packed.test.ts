@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } fro
 import type { Emulator } from '../../../scripts/emulators/emulator.ts';
 import { startLocalStack } from '../../../scripts/emulators/localstack.ts';
 import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
+import { delayStart } from './starting-emulator.ts';
 import { readPage, TempProject } from './temp-project.ts';
 
 const emulatorName = process.env['TEST_EMULATOR'] ?? 'ministack';
@@ -68,18 +69,29 @@ describe('the project that lanekeeper init writes, on the oldest Node that it al
     expect(await (await fetch(url)).text()).toContain('<title>');
   });
 
-  it(`passes its test on ${emulatorName}, with the middleware around its functions`, async () => {
+  it(`waits for ${emulatorName} and passes its test, with the middleware around its functions`, async () => {
     const emulator = await (emulatorName === 'localstack' ? startLocalStack() : startMiniStack());
     onTestFinished(() => emulator.stop());
     // Our emulators provide the AWS SDK to functions. One that a user has started may not.
     rmSync(join(dirname(emulator.logFile), 'node_modules'), { recursive: true });
 
     const output = await project.shell(
-      `AWS_ENDPOINT_URL=${emulator.endpoint} LANEKEEPER_EMULATOR=${emulatorName} npm run test:localstack`,
+      `AWS_ENDPOINT_URL=${await delayStart(emulator)} LANEKEEPER_EMULATOR=${emulatorName} npm run test:localstack`,
     );
 
     expect(output).toContain('Tests  1 passed (1)');
     expect(await readLogOfOrders(project, emulator)).toContain('messages in this batch: 1');
+  });
+
+  it('says that it waits, and what to do if no emulator starts', async () => {
+    const path = 'test/orders.localstack.test.ts';
+    const code = project.readFile(path);
+    onTestFinished(() => void project.writeFile(path, code));
+    project.writeFile(path, code.replace('timeout: 60_000', 'timeout: 1_000'));
+
+    await expect(
+      project.shell('AWS_ENDPOINT_URL=http://127.0.0.1:2 npm run test:localstack 2>&1'),
+    ).rejects.toThrow(/Waiting up to a minute.*No emulator answers at http:\S+:2\. Start one/s);
   });
 });
 

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it, vi } from 'vitest';
 
 const env = {
   // Your shell can override these two.
@@ -20,7 +20,9 @@ const lanekeeper = (...args: string[]) =>
   npx('lanekeeper', ...args, '--stack', 'lanekeeper-starter');
 
 beforeAll(async () => {
-  await fetch(env.AWS_ENDPOINT_URL).catch(() => {
+  console.log(`Waiting up to a minute for an emulator at ${env.AWS_ENDPOINT_URL}, then deploying`);
+  const ping = () => fetch(env.AWS_ENDPOINT_URL, { signal: AbortSignal.timeout(5_000) });
+  await vi.waitFor(ping, { timeout: 60_000, interval: 500 }).catch(() => {
     throw new Error(`No emulator answers at ${env.AWS_ENDPOINT_URL}. Start one as in README.md`);
   });
   npx('cdk', 'bootstrap');
