@@ -1,3 +1,4 @@
+import { EventBridgeClient, RemoveTargetsCommand } from '@aws-sdk/client-eventbridge';
 import {
   DeleteEventSourceMappingCommand,
   GetFunctionConfigurationCommand,
@@ -89,6 +90,17 @@ describe('the doctor', () => {
 
     expect(findings).toMatchObject([
       { code: 'rule-disabled', repair: [`events enable-rule --name ${name}`] },
+    ]);
+  });
+
+  it('names both targets of a missing rule, so that the repair also restores schedules', async () => {
+    const { name, settings } = deployment;
+    await new EventBridgeClient({}).send(new RemoveTargetsCommand({ Rule: name, Ids: ['timer'] }));
+    const { findings } = await runDoctor(settings);
+    await putRule(name, 'ENABLED');
+
+    expect(findings).toMatchObject([
+      { code: 'rule-missing', message: expect.stringMatching(/targets.*"timer".*"schedules"/) },
     ]);
   });
 
