@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StoreWrite } from '../../../lib/core/ports/store.ts';
-import { type Attempt, seconds } from '../../../lib/index.ts';
+import { addDuration, type Duration, type Instant } from '../../../lib/core/time.ts';
+import { type Attempt, createJobs, seconds } from '../../../lib/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
@@ -127,5 +128,77 @@ describe('progress notes', () => {
     });
 
     expect(steps).toEqual(['read', 'saved']);
+  });
+});
+
+describe('a loop that computes and awaits only its progress notes', () => {
+  /** `compute` lets time pass while no timer fires. */
+  function createBusyBackend() {
+    const backend = createTestBackend();
+    const readTime = backend.clock.now.bind(backend.clock);
+    let busyUntil = readTime();
+    backend.clock.now = () => Math.max(readTime(), busyUntil) as Instant;
+    const compute = (duration: Duration) => {
+      busyUntil = addDuration(backend.clock.now(), duration);
+    };
+    return { backend, compute };
+  }
+
+  it('saves one each second, and no more when the overdue timers fire', async () => {
+    const { backend, compute } = createBusyBackend();
+    const seen: unknown[] = [];
+
+    const note = await runAndReadNote(backend, async (job) => {
+      for (const n of [1, 2, 3, 4, 5, 6]) {
+        compute(seconds(0.6));
+        await job.progress(n);
+        seen.push(backend.job('count', 'A1')['progress']);
+      }
+      await backend.clock.sleep(seconds(0.1));
+    });
+
+    expect(seen).toEqual([1, 1, 3, 3, 5, 5]);
+    expect(note).toBe(5);
+  });
+
+  it('seldom waits for a table that does not answer', async () => {
+    const { backend, compute } = createBusyBackend();
+    const commit = backend.store.commit.bind(backend.store);
+    let writes = 0;
+
+    await runAndReadNote(backend, async (job) => {
+      backend.store.commit = async () => {
+        writes++;
+        compute(seconds(1));
+        return { kind: 'unconfirmed' };
+      };
+      for (let n = 0; n < 15; n++) {
+        compute(seconds(1));
+        await job.progress(n);
+      }
+      backend.store.commit = commit;
+    });
+
+    expect(writes).toBe(2);
+  });
+
+  it('hears of a cancel with the next note that is saved', async () => {
+    const { backend, compute } = createBusyBackend();
+    let reason: unknown;
+    const job = countJob(async (attempt) => {
+      await attempt.progress(1);
+      await createJobs(backend).cancel(job, 'A1');
+      compute(seconds(2));
+      await attempt.progress(2);
+      reason = attempt.signal.reason;
+    });
+    const event = createSqsEvent(...(await submitCommands(backend, job, 'A1')));
+
+    await advanceUntilSettled(
+      backend,
+      createHandlerOn(job, backend)(event, createContext(backend)),
+    );
+
+    expect(reason).toMatchObject({ code: 'cancelled' });
   });
 });
