@@ -1,4 +1,4 @@
-import { fatal } from '../core/failures/failure.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/ports/invocation-scope.ts';
 import { toFields } from '../core/values/fields.ts';
 import { HttpHandler } from './http-handler.ts';
@@ -107,15 +107,20 @@ export function wrapEachRequest<Command extends HasMiddleware>(
 }
 
 /**
- * Explains why the import of an optional peer dependency has failed. Call it in a `.catch` directly on the `import()`:
- * esbuild then bundles the code even if the package is missing.
+ * Explains why the import of an optional peer dependency has failed.
  *
  * @param names - the packages to install
  * @throws Failure `package-missing`, or `cause` if that is another error
  */
 export function explainImportError(cause: unknown, names: readonly string[]): never {
-  if (names.length === 0 || !String(toFields(cause)['code']).endsWith('MODULE_NOT_FOUND'))
-    throw cause;
+  const { code, message } = toFields(cause);
+  // In a bundle of Vite, the error has no code.
+  const isMissing =
+    String(code).endsWith('MODULE_NOT_FOUND') || String(message).startsWith('Could not resolve "');
+  throw isMissing && names.length > 0 ? missingPackageFailure(names, cause) : cause;
+}
+
+export function missingPackageFailure(names: readonly string[], cause?: unknown): Failure {
   const message = `a client of the AWS SDK is not installed. Run: npm install ${names.join(' ')}`;
-  throw fatal('package-missing', message, { facts: { packages: names }, cause });
+  return fatal('package-missing', message, { facts: { packages: names }, cause });
 }

@@ -3,7 +3,8 @@ import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { sizeLimits } from '../../core/resources/resources.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { countBytes, tryParseJson } from '../../core/values/json.ts';
-import { bindToInvocation, type ClientConfig, explainImportError, withPool } from '../clients.ts';
+import { bindToInvocation, type ClientConfig, withPool } from '../clients.ts';
+import { importEventBridgeSdk } from './optional-sdks.ts';
 import { missingResult, type Transport } from './transport.ts';
 
 /**
@@ -14,9 +15,7 @@ import { missingResult, type Transport } from './transport.ts';
  * test suite). So sending never reveals a deleted bus. Only `lanekeeper doctor` does.
  */
 export async function loadEventBridgeTransport(config: ClientConfig): Promise<Transport> {
-  const { EventBridgeClient, PutEventsCommand } = await import('@aws-sdk/client-eventbridge').catch(
-    (error) => explainImportError(error, ['@aws-sdk/client-eventbridge']),
-  );
+  const { EventBridgeClient, PutEventsCommand } = await importEventBridgeSdk();
   const client = withPool(new EventBridgeClient(config), config);
   return {
     maxBytes: sizeLimits.eventBridgeEvent,

@@ -1,6 +1,7 @@
 import { countMessageBytes, isUntraced } from '../../core/ports/sender.ts';
 import { sizeLimits } from '../../core/resources/resources.ts';
-import { bindToInvocation, type ClientConfig, explainImportError, withPool } from '../clients.ts';
+import { bindToInvocation, type ClientConfig, withPool } from '../clients.ts';
+import { importSnsSdk } from './optional-sdks.ts';
 import {
   findEntryResult,
   removeTraceHeader,
@@ -10,9 +11,7 @@ import {
 
 /** Loads the transport to SNS FIFO topics, which keep each group in order and drop duplicates for five minutes. */
 export async function loadSnsTransport(config: ClientConfig): Promise<Transport> {
-  const { PublishBatchCommand, SNSClient } = await import('@aws-sdk/client-sns').catch((error) =>
-    explainImportError(error, ['@aws-sdk/client-sns']),
-  );
+  const { PublishBatchCommand, SNSClient } = await importSnsSdk();
   const client = withPool(new SNSClient(config), config);
   return {
     maxBytes: sizeLimits.snsMessage,

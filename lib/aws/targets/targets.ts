@@ -6,8 +6,8 @@
 // 1. Write its Transport next to this file, like `sns.ts`, and add its permanent errors to `contentErrors`.
 // 2. Add it to `Target`, `parseTarget` and `createTransport` below.
 // 3. Add its check to `checkTarget` in `lib/tools/doctor/check-targets.ts`.
-// 4. Make its SDK client an optional peer dependency. For CDK, extend `Targets` in `lib/plan/access/statements.ts` and
-//    its users.
+// 4. Make its SDK client an optional peer dependency, and import it in `optional-sdks.ts`. For CDK, extend `Targets` in
+//    `lib/plan/access/statements.ts` and its users.
 
 import { assertNever } from '../../core/assert-never.ts';
 import { fatal, isFailure } from '../../core/failures/failure.ts';

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { readmeExample } from '../docs/readme.ts';
 import { TempProject } from './temp-project.ts';
@@ -80,6 +81,14 @@ describe('the package in an empty project', () => {
     await project.run('node', '--conditions=source', '-e', "require('lanekeeper')");
   });
 
+  it('has its hints for webpack and Turbopack where they look for them', () => {
+    const read = (name: string) => project.readFile(`node_modules/lanekeeper/dist/aws/${name}`);
+    const optionalImport = /try \{\n.*await import\(\s*\/\* turbopackOptional: true \*\/ '/g;
+
+    expect(read('targets/optional-sdks.js').match(optionalImport)).toHaveLength(2);
+    expect(read('on-dev.js')).toMatch(/import\(\s*\/\* webpackIgnore: true \*\//);
+  });
+
   describe('with the peers that npm installs by itself', () => {
     beforeAll(async () => {
       await project.run('npm', 'install');
@@ -93,6 +102,40 @@ describe('the package in an empty project', () => {
       await project.run('node', '-e', code.join(''));
 
       expect(await project.run('npx', 'lanekeeper')).toMatch(/^ +doctor +Check/m);
+    });
+
+    it.each([
+      ['a module that throws, as Vite does', []],
+      [
+        'an empty module, as Next.js does',
+        [
+          {
+            find: /^@aws-sdk\/client-(sns|eventbridge)$/,
+            replacement: join(project.folder, 'empty.cjs'),
+          },
+        ],
+      ],
+    ])('names a missing client that a bundler has replaced with %s', async (_, alias) => {
+      project.writeFile('empty.cjs', 'module.exports = {};');
+      project.writeFile(
+        'send.js',
+        `import { onAws } from 'lanekeeper/aws';
+         for (const events of ['arn:aws:sns:eu-west-1:123456789012:a', 'arn:aws:events:eu-west-1:123456789012:event-bus/a'])
+           onAws({ targets: { events } }).sender.send('events', [{ id: 'a', groupId: 'a', body: '{}', attributes: {} }])
+             .catch((error) => console.log(error.message));`,
+      );
+      await build({
+        root: project.folder,
+        logLevel: 'error',
+        resolve: { alias },
+        ssr: { noExternal: true },
+        build: { ssr: 'send.js' },
+      });
+
+      const output = await project.run('node', 'dist/send.js');
+
+      expect(output).toContain('npm install @aws-sdk/client-sns');
+      expect(output).toContain('npm install @aws-sdk/client-eventbridge');
     });
 
     it('names all clients that a command lacks in one install line', async () => {
