@@ -2,6 +2,7 @@ import { type Failure, fatal } from '../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/ports/invocation-scope.ts';
 import { toFields } from '../core/values/fields.ts';
 import { HttpHandler } from './http-handler.ts';
+import { usesProxy } from './proxy.ts';
 import { RequestPool } from './request-pool.ts';
 import { chooseSqsHost } from './sqs/sqs-client.ts';
 
@@ -30,6 +31,8 @@ export function createClientConfig(
     maxSockets,
     maxAttempts: 3,
     requestHandler,
+    // The SDK passes this on to the client that gets the credentials of an SSO profile.
+    ...(usesProxy() && { clientConfig: { requestHandler } }),
   };
 }
 

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { durations } from '../core/resources/resources.ts';
 import type { Duration } from '../core/time.ts';
+import { createProxyAgent } from './proxy.ts';
 
 type Handle = NodeHttpHandler['handle'];
 
@@ -36,7 +37,7 @@ export class HttpHandler extends NodeHttpHandler {
 
   constructor(timeouts: Timeouts = {}) {
     const agent = { maxSockets: Number.POSITIVE_INFINITY };
-    super({ httpAgent: agent, httpsAgent: agent, socketTimeout: 0 });
+    super({ httpAgent: agent, httpsAgent: createProxyAgent() ?? agent, socketTimeout: 0 });
     const { requestTimeout } = durations;
     this.#timeouts = { request: requestTimeout, response: requestTimeout, ...timeouts };
   }

@@ -17,7 +17,7 @@ export function ignoreAwsSetup(): void {
  */
 export function buildEnvWithoutAws(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
-    ([name]) => !name.startsWith('AWS_') && name !== 'LANEKEEPER_EMULATOR',
+    ([name]) => !name.startsWith('AWS_') && !/^LANEKEEPER_(EMULATOR|USE_PROXY)$/.test(name),
   );
   return {
     ...Object.fromEntries(inherited),

@@ -43,6 +43,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'node:crypto': ['core/ids.ts', 'tools/constant-time.ts', 'aws', 'local'],
   'node:events': ['worker'],
   'node:http': ['aws'],
+  'node:https': ['aws/proxy.ts'],
   'node:stream': ['jobs/handler/write-file.ts', 'aws'],
   'node:util': ['jobs/tables/defaults.ts', 'local'],
   'node:async_hooks': ['core/telemetry', 'jobs', 'postgres/late-statements.ts', 'local'],

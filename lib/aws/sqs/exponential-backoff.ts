@@ -4,6 +4,7 @@ import { findPorts } from '../../core/invocation/context-ports.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { type Duration, formatDuration, min, multiply } from '../../core/time.ts';
+import { createProxyAgent } from '../proxy.ts';
 import { chooseSqsHost, createSqsVisibility, loadSqs, type Sqs } from './sqs-client.ts';
 
 /** Options of {@link exponentialBackoff}. */
@@ -26,7 +27,7 @@ export interface BackoffSettings {
  * The function needs `sqs:ChangeMessageVisibility` and `sqs:GetQueueUrl` on its queue. If a delay can't be set, it logs
  * `queue-request-failed`, and the message returns after the queue's visibility timeout.
  *
- * @throws Failure `setting-unknown` or `setting-invalid`
+ * @throws Failure `setting-unknown` or `setting-invalid`, or `setting-malformed` for a proxy that can't be used
  * @example
  * import { minutes, seconds } from 'lanekeeper';
  * import { exponentialBackoff } from 'lanekeeper/aws';
@@ -42,11 +43,11 @@ export interface BackoffSettings {
 export function exponentialBackoff(settings: BackoffSettings): Backoff {
   checkDelays(settings);
   const { minDelay, maxDelay } = settings;
+  const httpsAgent = createProxyAgent();
+  const requestHandler = { ...timeouts, ...(httpsAgent && { httpsAgent }) };
   let sqs: Promise<Sqs> | undefined;
   const onAws = createSqsVisibility(() => {
-    sqs ??= loadSqs(
-      ({ SQSClient }) => new SQSClient({ ...chooseSqsHost(), requestHandler: timeouts }),
-    );
+    sqs ??= loadSqs(({ SQSClient }) => new SQSClient({ ...chooseSqsHost(), requestHandler }));
     return sqs;
   });
   return {

@@ -24,7 +24,11 @@ export function classifyOwnError(error: unknown): Classification {
   if (isFailure(error)) return classifyFailure(error);
   const isOutage = listErrors(error).some(
     (fields) =>
-      isAwsDown(fields) || isNetworkError(fields) || deploymentErrors.test(String(fields['name'])),
+      isAwsDown(fields) ||
+      isNetworkError(fields) ||
+      // A proxy has refused the connection. In the user's code, that could be the fault of one message's URL.
+      fields['code'] === 'ERR_PROXY_TUNNEL' ||
+      deploymentErrors.test(String(fields['name'])),
   );
   const [message, details] = [describeError(error), { cause: error }];
   return classifyFailure(

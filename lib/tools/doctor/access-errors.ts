@@ -115,7 +115,11 @@ export class DiagnosticHttpHandler extends HttpHandler {
       const { protocol, hostname, port } = request;
       const endpoint = `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`;
       const { code, name } = parseSdkError(cause);
-      const message = `can't reach ${endpoint} (${code || name || cause}). Start the emulator if you use one, or check AWS_ENDPOINT_URL, the region and the network`;
+      const proxyAdvice =
+        protocol === 'https:'
+          ? '. A proxy needs both HTTPS_PROXY and LANEKEEPER_USE_PROXY=1, and must allow this host'
+          : '';
+      const message = `can't reach ${endpoint} (${code || name || cause}). Start the emulator if you use one, or check AWS_ENDPOINT_URL, the region and the network${proxyAdvice}`;
       throw transient('endpoint-unreachable', message, { cause });
     }
   }

@@ -81,7 +81,7 @@ describe('the bundle', () => {
   it('of a fifoHandler with a backoff loads no package before the first failure', async () => {
     const { folders, packages, imports } = await createBundle(exportFifoHandler + exportBackoff);
 
-    expect(folders).toEqual(['aws/sqs', 'batch', ...foldersOfCore]);
+    expect(folders).toEqual(['aws', 'aws/sqs', 'batch', ...foldersOfCore]);
     expect(packages).toEqual([]);
     expect(imports).toEqual([]);
   });

@@ -1,0 +1,49 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { createClientConfig } from '../../lib/aws/clients.ts';
+
+const realVersion = process.versions.node;
+const setNodeVersion = (value: string) =>
+  Object.defineProperty(process.versions, 'node', { value });
+
+describe('LANEKEEPER_USE_PROXY', () => {
+  beforeEach(() => {
+    vi.stubEnv('LANEKEEPER_USE_PROXY', '1');
+    vi.stubEnv('https_proxy', undefined);
+    vi.stubEnv('HTTPS_PROXY', 'http://proxy.example:3128');
+  });
+  afterEach(() => {
+    vi.unstubAllEnvs();
+    setNodeVersion(realVersion);
+  });
+
+  it.each([
+    ['20.19.0', '22.21.0'],
+    ['22.20.0', '22.21.0'],
+    ['23.11.1', '25.0.0'],
+    ['24.4.1', '24.5.0'],
+  ])('is refused on Node.js %s, and accepted on %s', (older, newer) => {
+    setNodeVersion(older);
+    expect(createClientConfig).toThrow(`got ${older}. Update Node.js`);
+    setNodeVersion(newer);
+    expect(createClientConfig).not.toThrow();
+  });
+
+  it('must be 1 or 0, and checks nothing else if it is 0', () => {
+    setNodeVersion('20.19.0');
+    vi.stubEnv('LANEKEEPER_USE_PROXY', 'true');
+    expect(createClientConfig).toThrow(/must be 1 .* got "true"/);
+    vi.stubEnv('LANEKEEPER_USE_PROXY', '0');
+    expect(createClientConfig).not.toThrow();
+  });
+
+  it.each([
+    ['HTTPS_PROXY', 'proxy:3128', 'proxy:3128'],
+    ['https_proxy', 'socks5://ada:secret@proxy', 'socks5://***@proxy'],
+    ['HTTPS_PROXY', 'http://ada:se#cret@proxy', 'http://***@proxy'],
+  ])('refuses %s=%s, and shows no password', (name, url, shown) => {
+    vi.stubEnv(name, url);
+
+    expect(createClientConfig).toThrow(`${name} must be a URL`);
+    expect(createClientConfig).toThrow(`got "${shown}"`);
+  });
+});
