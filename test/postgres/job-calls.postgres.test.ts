@@ -99,6 +99,22 @@ describe('submit', () => {
     ]);
   });
 
+  it('is rolled back with its transaction, unlike jobs.submit', async () => {
+    const { config, postgres, receipt, ran } = createOrders();
+    await using local = await startLocal(config);
+    const input = { customer: 'ada', text: '2 seats' };
+
+    const transaction = postgres.transaction(async (tx) => {
+      await postgres.submit(tx, receipt, { key: 'by-postgres', input });
+      await local.jobs.submit(receipt, { key: 'by-jobs', input });
+      throw new Error('out of stock');
+    });
+
+    await expect(transaction).rejects.toThrow('out of stock');
+    await local.clock.advance(minutes(2));
+    expect(ran).toEqual(['by-jobs: 2 seats']);
+  });
+
   it('keeps a job that is not deployed yet, and its notification, and says so', async () => {
     const { config, postgres, submit, pay, order, ran } = createOrders();
     await submit(order, 'a');

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { days, type Job, minutes, seconds } from '../../../lib/index.ts';
+import * as z from 'zod';
+import { days, defineQueue, type Job, minutes, seconds } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 import { type Edit, fakeServer, hang, loadExample } from './examples.ts';
 import { startPartner, startShop } from './repairs.ts';
 
@@ -7,7 +9,7 @@ describe('"Delete old jobs"', () => {
   const request = { key: 'order-1', input: { customerId: 'ada', cents: 1200 } };
 
   it.each<[string, Edit[], number[]]>([
-    ['ignores a key that is repeated after ten days', [], [1200]],
+    ['ignores a key that a redrive repeats after ten days', [], [1200]],
     [
       'against the advice: charges again with a retention of one day',
       [['days(36)', 'days(1)']],
@@ -16,11 +18,22 @@ describe('"Delete old jobs"', () => {
   ])('%s', async (_, edits, charges) => {
     const { renewal } = loadExample<{ renewal: Job }>('renewal.ts', { edits });
     const partner = startPartner();
-    const { local } = startShop([renewal]);
-    await local.jobs.submit(renewal, request);
+    let isFixed = false;
+    const orders = defineQueue({
+      name: 'orders',
+      schema: z.null(),
+      uses: [renewal],
+      async handle(_message, { jobs }) {
+        await jobs.submit(renewal, request);
+        if (!isFixed) throw new TypeError('a bug');
+      },
+    });
+    await using local = await startLocal({ jobs: [renewal], queues: [orders] });
+    await local.queue(orders).send(null, { group: 'ada' });
     await local.clock.advance(days(10));
 
-    await local.jobs.submit(renewal, request);
+    isFixed = true;
+    await local.queue(orders).redrive();
     await local.runUntilIdle();
 
     expect(partner.list('charges').map(({ cents }) => cents)).toEqual(charges);
@@ -41,6 +54,39 @@ describe('"Delete old jobs"', () => {
 
     const repeated = await local.jobs.submit(renewal, request);
     expect(repeated).toMatchObject({ status: 'erased', created: false });
+  });
+});
+
+describe('a second billing run', () => {
+  const withKeys: Edit = ['({ input })', "({ input, key: '2026-01/' + input.customerId })"];
+  const withSubmit: Edit = [
+    /const \{ succeeded.*failed \};/s,
+    "await job.submit('invoices', invoice, requests);",
+  ];
+
+  it.each<[string, Edit[], number, object]>([
+    [
+      'skips the invoice with job.submit and a key',
+      [withKeys, withSubmit],
+      1,
+      { status: 'succeeded' },
+    ],
+    ['fails with job.all and a key', [withKeys], 1, { failure: { code: 'job-key-conflict' } }],
+    ['against the advice: sends a second invoice without a key', [], 2, { status: 'succeeded' }],
+  ])('%s', async (_, edits, invoices, outcome) => {
+    const { invoice } = loadExample<{ invoice: Job }>('invoice.ts');
+    const { billingRun } = loadExample<{ billingRun: Job }>('billing-run.ts', { edits });
+    const partner = startPartner();
+    const { local } = startShop([billingRun, invoice]);
+    const input = { charges: [{ customerId: 'customer-7', cents: 100 }] };
+
+    for (const key of ['first', 'second']) {
+      await local.jobs.submit(billingRun, { key, input });
+      await local.runUntilIdle();
+    }
+
+    expect(partner.list('invoices')).toHaveLength(invoices);
+    expect(await local.jobs.get(billingRun, 'second')).toMatchObject(outcome);
   });
 });
 

@@ -7,15 +7,19 @@ import * as z from 'zod';
 import { createHandler } from '../../../lib/aws/index.ts';
 import {
   type Definition,
+  days,
   defineJob,
   defineQueue,
   defineTable,
   type Message,
+  type Queue,
   seconds,
   streamHandler,
 } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 import { contextWithoutDeadline } from '../../support/sqs-events.ts';
+import { loadExample } from './examples.ts';
 
 const Event = z.object({ eventId: z.string() });
 type EventMessage = Message<z.infer<typeof Event>>;
@@ -113,7 +117,14 @@ describe('a job that is submitted with jobs.submit, with an input from a row tha
 });
 
 describe('a batch that crashes once "closed" is saved', () => {
-  it('runs only "archived" in its second delivery', async () => {
+  it.each([
+    ['runs only "archived" in its second delivery', true, ['archived over closed']],
+    [
+      'would reopen the account without the record of "active"',
+      false,
+      ['active over closed', 'archived over active'],
+    ],
+  ])('%s', async (_, keepsRecord, secondDelivery) => {
     const item = z.object({ id: z.string(), status: z.string() });
     const accounts = defineTable({ name: 'accounts', item, partitionKey: 'id' });
     const runs: string[] = [];
@@ -121,22 +132,88 @@ describe('a batch that crashes once "closed" is saved', () => {
       name: 'statuses',
       schema: z.string(),
       uses: [accounts],
-      async handle({ body: status, record }, { tables, done }) {
-        runs.push(`${status} ${record.attributes.ApproximateReceiveCount}`);
-        if ((await tables.get(accounts, key))?.status === status) return;
+      async handle({ body: status }, { tables, done }) {
+        const account = await tables.get(accounts, key);
+        runs.push(`${status} over ${account?.status}`);
+        if (account?.status === status) return;
         return done({ writes: [{ put: accounts, item: { ...key, status } }] });
       },
     });
-    await using local = await startLocal({ queues: [statuses] });
+    const { local: started, store } = startLocalSource({ queues: [statuses] });
+    await using local = started;
     await local.tables.commit([{ put: accounts, item: { ...key, status: 'active' } }]);
     local.faults.crash({ at: 'commit', when: 'after', nth: 2 });
 
     for (const status of ['active', 'closed', 'archived'])
       await local.queue(statuses).send(status, group);
+    await local.clock.advance(seconds(1));
+    expect(runs.splice(0)).toEqual(['active over active', 'closed over active']);
+    if (!keepsRecord) {
+      const [record] = store.rawRows('messages');
+      const key = { pk: String(record?.['pk']), sk: String(record?.['sk']) };
+      await store.commit([{ table: 'messages', key, when: [], kind: 'delete' }]);
+    }
     await local.runUntilIdle();
 
-    expect(runs).toEqual(['active 1', 'closed 1', 'archived 2']);
+    expect(runs).toEqual(secondDelivery);
   });
+});
+
+describe('the results of handleBatch for three messages', () => {
+  it('delete the first, fail the second and hold the third, if they are [undefined, error]', async () => {
+    const readings = defineQueue({
+      name: 'readings',
+      schema: z.int(),
+      handleBatch: async () => [undefined, new Error('refused')],
+    });
+    await using local = await startLocal({ queues: [readings] });
+
+    for (const value of [1, 2, 3]) await local.queue(readings).send(value, group);
+    await local.clock.advance(seconds(1));
+
+    expect(local.queue(readings).waiting()).toMatchObject([{ body: '2' }, { body: '3' }]);
+    expect(local.telemetry('message-failed')).toHaveLength(1);
+  });
+
+  it.each([
+    ['count each once after a crash', false, 111],
+    ['against the advice: count the later ones twice if the first has the sum', true, 221],
+  ])('%s', async (_, addsSum, total) => {
+    const amounts = defineQueue({
+      name: 'amounts',
+      schema: z.int(),
+      uses: [carts],
+      async handleBatch(messages, { done }) {
+        const add = (cents: number) => done({ writes: [{ update: carts, key, add: { cents } }] });
+        if (!addsSum) return messages.map(({ body }) => add(body));
+        const sum = messages.reduce((cents, { body }) => cents + body, 0);
+        return messages.map((_, index) => (index === 0 ? add(sum) : undefined));
+      },
+    });
+    await using local = await startLocal({ queues: [amounts] });
+    local.faults.crash({ at: 'commit', when: 'after' });
+
+    for (const cents of [1, 10, 100]) await local.queue(amounts).send(cents, group);
+    await local.runUntilIdle();
+
+    expect(local.row('carts', key)).toMatchObject({ cents: total });
+  });
+});
+
+it("against the advice: a renamed queue books yesterday's payment again", async () => {
+  const queues = ['payments', 'deposits'].map(
+    (name) =>
+      loadExample<{ payments: Queue }>('payments.ts', { edits: [["'payments'", `'${name}'`]] })
+        .payments,
+  );
+  await using local = await startLocal({ queues });
+
+  for (const queue of queues) {
+    await local.queue(queue).send({ eventId: 'a', accountId: 'ada', cents: 100 }, group);
+    await local.clock.advance(days(1));
+  }
+
+  expect(local.row('wallets', { ownerId: 'ada' })).toMatchObject({ cents: 200 });
 });
 
 describe('a buffer whose first flush fails', () => {
@@ -172,7 +249,7 @@ describe('a buffer whose first flush fails', () => {
   });
 });
 
-describe('a stream whose records "active" and "closed" arrive again', () => {
+describe('a stream whose records "active" and "closed" arrive again after a failure of another account', () => {
   it.each([
     ['closed', 'every record'],
     ['active', 'only changes'],
@@ -181,19 +258,29 @@ describe('a stream whose records "active" and "closed" arrive again', () => {
     const handler = streamHandler({
       source: 'kinesis',
       parse: (text) => text,
-      async handle({ id, body }) {
+      observe() {},
+      async handle({ id, key, body }) {
+        if (key === 'bob') throw new Error('refused');
         if (sends === 'only changes' && partner.status === body) return;
         if (!partner.usedKeys.has(id)) partner.status = body;
         partner.usedKeys.add(id);
       },
     });
-    const Records = ['active', 'closed'].map((status, index) => ({
+    const Records = (
+      [
+        ['bob', 'closed'],
+        ['ada', 'active'],
+        ['ada', 'closed'],
+      ] as const
+    ).map(([partitionKey, status], index) => ({
       eventID: `shardId-0:${index}`,
-      kinesis: { sequenceNumber: `${index}`, partitionKey: 'ada', data: btoa(status) },
+      kinesis: { sequenceNumber: `${index}`, partitionKey, data: btoa(status) },
     }));
     const event = { Records } as KinesisStreamEvent;
 
-    await handler(event, contextWithoutDeadline);
+    const response = await handler(event, contextWithoutDeadline);
+    expect(response).toEqual({ batchItemFailures: [{ itemIdentifier: '0' }] });
+    expect(partner.status).toBe('closed');
     await handler(event, contextWithoutDeadline);
 
     expect(partner.status).toBe(expected);

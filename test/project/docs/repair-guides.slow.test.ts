@@ -62,6 +62,42 @@ describe('"Deploy a change"', () => {
     expect(steps).toEqual(['charge old', 'check new', 'charge new', 'ship old', 'ship new']);
   });
 
+  const release = ({ codeVersion, checksFrom }: { codeVersion: number; checksFrom: number }) =>
+    loadPurchase(
+      ["name: 'purchase',", `$& codeVersion: ${codeVersion},`],
+      [
+        'const payment',
+        `if (job.codeVersion >= ${checksFrom}) await job.step('check', () => {}); $&`,
+      ],
+      ['try {', `await job.sleep('cool-off', ${minutes(30)}); $&`],
+    );
+
+  it.each([
+    [
+      'finishes an old job that has slept through the faulty release',
+      minutes(30),
+      { status: 'succeeded' },
+    ],
+    [
+      'against the advice: fails that job if the `if` goes while it sleeps',
+      minutes(5),
+      { failure: { code: 'steps-changed' } },
+    ],
+  ])('%s', async (_, wait, outcome) => {
+    const { local, deploy, purchase } = startPurchases(release({ codeVersion: 1, checksFrom: 2 }));
+    await local.jobs.submit(purchase, { key: 'old', input: order });
+    await local.clock.advance(minutes(5));
+    deploy(release({ codeVersion: 1, checksFrom: 1 }));
+    await local.clock.advance(minutes(5));
+
+    deploy(release({ codeVersion: 2, checksFrom: 2 }));
+    await local.clock.advance(wait);
+    deploy(release({ codeVersion: 2, checksFrom: 1 }));
+    await local.clock.advance(hours(1));
+
+    expect(await local.jobs.get(purchase, 'old')).toMatchObject(outcome);
+  });
+
   it.each([
     [
       'needs only plain retries for that repair beside the consumer of the guide',
@@ -82,15 +118,6 @@ describe('"Deploy a change"', () => {
       0,
     ],
   ])('%s', async (_, loadConsumer, options, paid) => {
-    const release = ({ codeVersion, checksFrom }: { codeVersion: number; checksFrom: number }) =>
-      loadPurchase(
-        ["name: 'purchase',", `$& codeVersion: ${codeVersion},`],
-        [
-          'const payment',
-          `if (job.codeVersion >= ${checksFrom}) await job.step('check', () => {}); $&`,
-        ],
-        ['try {', `await job.sleep('cool-off', ${minutes(30)}); $&`],
-      );
     const { local, deploy, partner, purchase } = startPurchases(
       release({ codeVersion: 1, checksFrom: 2 }),
     );

@@ -101,7 +101,7 @@ export async function failOrder(
 /** Answers `fetch` during one test, and acts once for each idempotency key. It ships even an order that was refunded. */
 export function startPartner() {
   const records = new Map<
-    string | null,
+    string,
     { id: string; path: string; paymentId?: string; cents?: number }
   >();
   const list = (path: string) => [...records.values()].filter((record) => record.path === path);
@@ -115,7 +115,7 @@ export function startPartner() {
     const refusal = refusals.get(path);
     if (refusal !== undefined) return new Response('', { status: refusal });
 
-    const key = new Headers(init?.headers).get('idempotency-key');
+    const key = new Headers(init?.headers).get('idempotency-key') ?? `none-${records.size}`;
     const { paymentId, cents } = JSON.parse(String(init?.body));
     const record = records.get(key) ?? { id: `id-${records.size}`, path, paymentId, cents };
     records.set(key, record);

@@ -46,6 +46,31 @@ describe('a replay for a total', () => {
     expect(readTotal(shop)).toBe(total);
   });
 
+  it.each([
+    ['fills an empty table if the cursorTable is empty too', 'new-cursors', 2000],
+    ['against the advice: counts nothing with the old cursorTable', 'cursors', undefined],
+  ])('%s', async (_, cursorTable, total) => {
+    const useTables = (rows: string, cursors: string): Edit => [
+      /(name: 'total'.*?)'customers'/s,
+      `$1'${rows}', cursorTable: '${cursors}'`,
+    ];
+    const corrected = loadConsumer('overview', useTables('customers', cursorTable));
+    // A deployment in memory creates no table, so another consumer brings the new one.
+    const other = loadConsumer(
+      'overview',
+      useTables('unused', 'new-cursors'),
+      ["'overview'", "'other'"],
+      ["name: 'total'", "name: 'other'"],
+      ['[list, total]', '[total]'],
+    );
+    const shop = await finishInvoices(loadConsumer('overview', useTables('old', 'cursors')), other);
+
+    shop.deploy(corrected);
+    await shop.operate(replay);
+
+    expect(readTotal(shop)).toBe(total);
+  });
+
   it('lacks an erased invoice', async () => {
     const shop = await finishInvoices(loadConsumer('overview', withoutTotal));
     await shop.local.jobs.erase(invoice, 'order-1');
@@ -55,6 +80,24 @@ describe('a replay for a total', () => {
 
     expect(readTotal(shop)).toBe(800);
   });
+});
+
+it.each([
+  ['two delta projections of one table both count each invoice', 'copy', 4000],
+  ['against the advice: only one of them counts it if they have one name', 'total', 2000],
+])('%s', async (_, name, sum) => {
+  const second = loadConsumer(
+    'overview',
+    ["'overview'", "'second'"],
+    ['[list, total]', '[total]'],
+    ["name: 'total'", `name: '${name}'`],
+    ["sk: 'total'", "sk: 'copy'"],
+  );
+
+  const { local } = await finishInvoices(loadConsumer('overview'), second);
+
+  const read = (sk: string) => Number(local.row('customers', { pk: 'ada', sk })?.['cents'] ?? 0);
+  expect(read('total') + read('copy')).toBe(sum);
 });
 
 describe('the mailer', () => {

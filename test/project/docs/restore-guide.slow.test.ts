@@ -17,7 +17,14 @@ import {
 } from '../../../lib/index.ts';
 import { createJobId, isJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { findOrInstallProgram } from '../../../scripts/find-program.ts';
-import { loadPurchase, order, type Shop, startPurchases, startShop } from './repairs.ts';
+import {
+  loadPurchase,
+  order,
+  type Shop,
+  startPartner,
+  startPurchases,
+  startShop,
+} from './repairs.ts';
 
 const jq = findOrInstallProgram('jq', '1.8.2') ?? assert.fail('Install jq: https://jqlang.org');
 const guide = readFileSync('docs/guides/restore.md', 'utf8');
@@ -71,6 +78,34 @@ describe('"Restore from a backup"', () => {
       expect(shop.local.row('totals', totalKey)).toMatchObject({ count: 4 });
     },
   );
+
+  it('has the real id of order-1', () => {
+    expect(guide).toContain(createJobId('purchase', 'order-1'));
+  });
+
+  it.each([
+    ['announces the success of order-1', true, ['order-1']],
+    ['against the advice: has that success skipped if only the old row is copied', false, []],
+  ])('%s', async (_, merges, expected) => {
+    const purchase = loadPurchase();
+    const { consumers, successes } = defineConsumers(purchase);
+    const shop = startShop([purchase], consumers);
+    const partner = startPartner();
+    partner.lostAnswers.add('shipments');
+    await shop.local.jobs.submit(purchase, { key: 'order-1', input: order });
+    await shop.local.clock.advance(minutes(1));
+    const backup = await backUp(shop);
+    await shop.operate('jobs cancel purchase order-1');
+    partner.lostAnswers.clear();
+
+    // Without a present row, the merge has only the old one.
+    if (!merges) await deleteJob(shop, 'purchase', 'order-1');
+    await restore(shop, backup, [createJobId('purchase', 'order-1')]);
+    await shop.local.clock.advance(hours(1));
+
+    expect(await shop.local.jobs.get(purchase, 'order-1')).toMatchObject({ status: 'succeeded' });
+    expect(successes).toEqual(expected);
+  });
 
   it('needs --as restore for a job that was cancelled and then deleted', async () => {
     const payout = defineJob({

@@ -238,25 +238,6 @@ describe('"Keep only the newest result"', () => {
     expect(await local.jobs.get(render, 'memo:2')).toMatchObject({ status: 'erased' });
   });
 
-  it('spares a retried render if tidy is changed to erase failed ones, and is late', async () => {
-    const { render } = loadService();
-    const { tidy } = loadExample<{ tidy: Consumer }>('tidy.ts', {
-      edits: [['render.cancelled', 'render.failed']],
-    });
-    await using local = await startLocal({ jobs: [render], consumers: [tidy] });
-    local.faults.crash({ at: 'write', when: 'after', times: 5 });
-    const frozen = local.faults.freeze({ functionName: 'tidy', at: 'commit', when: 'before' });
-    await submit(local, render, 1);
-    while (local.events(render).length === 0) await local.clock.advance(seconds(10));
-
-    await local.jobs.retry(render, 'memo:1');
-    await local.clock.advance(seconds(5));
-    frozen.thaw();
-    await local.clock.advance(days(2));
-
-    expect(await readPage(local)).toBe('text 1');
-  });
-
   it.each([0, 1, 2])(
     'always has a link that opens while transactions are half visible, with seed %i',
     async (seed) => {

@@ -2,14 +2,17 @@
 
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { defineJob, hours, minutes } from '../../../lib/index.ts';
-import { faults, loadCleanUp, loadPurchase, startPurchases } from './repairs.ts';
+import { days, defineJob, hours, minutes } from '../../../lib/index.ts';
+import { faults, loadCleanUp, loadPurchase, order, startPurchases } from './repairs.ts';
 
 interface Story {
   readonly fault?: keyof typeof faults;
   /** The price that the faulty release saves. The right one is 100. */
   readonly cents?: number;
   readonly parentRefunds?: boolean;
+  readonly parentIgnores?: boolean;
+  /** Whether the parent sleeps for a day before it succeeds. */
+  readonly parentSleeps?: boolean;
 }
 
 /** The basket `a` buys for Ada, which succeeds, and then for Bob, which fails. Afterwards the fix is deployed. */
@@ -17,6 +20,8 @@ async function failBasket({
   fault = 'a bug after the charge',
   cents = 100,
   parentRefunds,
+  parentIgnores,
+  parentSleeps,
 }: Story = {}) {
   const purchase = loadPurchase();
   const basket = defineJob({
@@ -29,10 +34,12 @@ async function failBasket({
         await job.sleep(`pick-${customerId}`, minutes(15));
         const request = { key: `${job.key}-${customerId}`, input: { customerId, cents: price } };
         await job.call(customerId, purchase, request).catch(async (error) => {
+          if (parentIgnores) return;
           if (!parentRefunds) throw error;
           await job.step('refund', refund);
         });
       }
+      if (parentSleeps) await job.sleep('follow-up', days(1));
     },
   });
   let currentPrice = cents;
@@ -71,13 +78,21 @@ it('needs only plain retries, of the child and then the parent, if nothing was u
   expect(partner.count()).toEqual(both);
 });
 
-describe('a parent that has refunded its failed child, and has succeeded', () => {
+describe.each([
+  ['has succeeded', false],
+  ['is still going on', true],
+])('a parent that has refunded its failed child, and %s', (_, parentSleeps) => {
   it('leaves Bob refunded once after a cancel of the child, whose key the consumer skips', async () => {
-    const { deploy, operate, partner } = await failBasket({ parentRefunds: true });
+    const { local, deploy, operate, partner, getBasket } = await failBasket({
+      parentRefunds: true,
+      parentSleeps,
+    });
 
     deploy(loadCleanUp(['const current', "if (job.key === 'a-bob') return; $&"]));
     await operate(cancelChild, retryChildren);
+    await local.clock.advance(days(1));
 
+    expect(await getBasket()).toMatchObject({ status: 'succeeded' });
     expect(partner.count()).toEqual({ paid: 1, shipped: 1 });
   });
 
@@ -93,7 +108,7 @@ describe('a parent that has refunded its failed child, and has succeeded', () =>
       { paid: 1, shipped: 2 },
     ],
   ])('%s', async (_, command, expected) => {
-    const { operate, partner } = await failBasket({ parentRefunds: true });
+    const { operate, partner } = await failBasket({ parentRefunds: true, parentSleeps });
 
     await operate(command);
 
@@ -102,6 +117,24 @@ describe('a parent that has refunded its failed child, and has succeeded', () =>
 });
 
 describe("a child's unsaved charge that a person has refunded", () => {
+  it('serves each customer once if only the child of a succeeded parent is replaced', async () => {
+    const { local, operate, partner, purchase, getBasket } = await failBasket({
+      fault: 'a bug in the charge',
+      parentIgnores: true,
+    });
+    expect(await getBasket()).toMatchObject({ status: 'succeeded' });
+    partner.refundByHand();
+
+    await operate(cancelChild);
+    await local.jobs.submit(purchase, {
+      key: 'a-bob-again',
+      input: { ...order, customerId: 'bob' },
+    });
+    await operate(retryChildren);
+
+    expect(partner.count()).toEqual(both);
+  });
+
   it.each([
     ['serves each customer once if the new parent has only the missing work', ['bob'], both],
     [

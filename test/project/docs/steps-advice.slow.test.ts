@@ -105,22 +105,22 @@ describe('"Steps"', () => {
 });
 
 describe('"Send the idempotency key", after a crash before the save', () => {
-  it.each<[string, Edit[], unknown]>([
-    ['repeats the charge with the same key', [], expect.any(String)],
+  it.each<[string, Edit[], number[]]>([
+    ['charges 1,200 cents', [], [1200]],
     [
-      'against the advice: repeats the charge with nothing that marks it as a repeat',
+      'against the advice: charges 2,400 cents without the key',
       [[", 'idempotency-key': idempotencyKey", '']],
-      null,
+      [1200, 1200],
     ],
-  ])('%s', async (_, edits, key) => {
+  ])('%s', async (_, edits, charges) => {
     const { chargeCard } = loadExample<{ chargeCard: Job }>('charge-card.ts', { edits });
-    const requests = fakeServer();
+    const partner = startPartner();
     const shop = startShop([chargeCard]);
     shop.local.faults.crash({ at: 'save', when: 'before' });
 
     await run(shop, chargeCard, { ...order, cents: 1200 });
 
-    expect(requests).toEqual([expect.objectContaining({ key }), requests[0]]);
+    expect(partner.list('charges').map(({ cents }) => cents)).toEqual(charges);
   });
 });
 

@@ -198,6 +198,14 @@ it.each<[string, Edit[], object]>([
     [['iban, ...', '...']],
     { iban: 'DE89' },
   ],
+  [
+    'against the advice: a fallback with ?? reveals it',
+    [
+      ['sealed: z.string()', '$&, iban: z.string().optional()'],
+      ['iban: decrypt', 'iban: row.iban ?? decrypt'],
+    ],
+    { iban: 'DE89' },
+  ],
 ])('%s', async (_, edits, revealed) => {
   type Example = { payees: Table; rename(payee: unknown, name: string): object };
   const { payees, rename } = loadExample<Example>('payees.ts', {
@@ -211,6 +219,23 @@ it.each<[string, Edit[], object]>([
   await local.tables.commit([{ put: payees, item: rename(payee, 'Ada King') }]);
 
   expect(local.row('payees', key)).toEqual({ ...item, name: 'Ada King', ...revealed });
+});
+
+it.each([
+  ['an old row keeps what is added after a put in the new format', true, 150],
+  ['against the advice: a migration overwrites what is added to an old row', false, 100],
+])('%s', async (_, putsFirst, cents) => {
+  const item = Key.extend({ euros: z.int().optional(), cents: z.int().optional() }).transform(
+    ({ euros, ...row }) => (euros === undefined ? row : { ...row, cents: euros * 100 }),
+  );
+  const wallets = defineTable({ name: 'wallets', item, partitionKey: 'id' });
+  await using local = await startWith(wallets);
+  await local.tables.commit([{ put: wallets, item: { ...key, euros: 1 } }]);
+
+  if (putsFirst) await local.tables.commit([{ put: wallets, item: { ...key, cents: 100 } }]);
+  await local.tables.commit([{ update: wallets, key, add: { cents: 50 } }]);
+
+  expect(await local.tables.get(wallets, key)).toEqual({ ...key, cents });
 });
 
 describe('a decrypted value', () => {
