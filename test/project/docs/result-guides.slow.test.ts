@@ -107,10 +107,12 @@ describe('"Keep only the newest result"', () => {
     for (const version of [1, 3]) await submit(local, render, version);
     await local.clock.advance(days(2));
 
-    const { files } = local.row('documents', { id: 'memo' }) as { files: Record<string, string> };
+    const { files } = local.row('documents', { id: 'memo' }) as {
+      files: { page: string; preview: string };
+    };
     const keys = await listKeys(local.backend.bucket);
-    expect(keys).toContain(files['page']);
-    expect(keys).not.toContain(files['preview']);
+    expect(keys).toContain(files.page);
+    expect(keys).not.toContain(files.preview);
   });
 
   it('keeps the newest file if an operator retries an old version', async () => {
