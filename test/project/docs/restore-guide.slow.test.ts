@@ -79,6 +79,22 @@ describe('"Restore from a backup"', () => {
     },
   );
 
+  it('against the advice: lets a healthy job wait again for its approval if it is restored', async () => {
+    const { shop, report } = startReports();
+    const { jobs, clock } = shop.local;
+    await jobs.submit(report, { key: 'healthy', input: 'bob' });
+    await clock.advance(hours(1));
+    const backup = await backUp(shop);
+    await jobs.notify(report, 'healthy', { name: 'approval', id: 'review-1', data: null });
+    await clock.advance(minutes(1));
+    expect(await jobs.get(report, 'healthy')).toMatchObject({ status: 'succeeded' });
+
+    await restore(shop, backup, [createJobId('report', 'healthy')]);
+    await clock.advance(hours(1));
+
+    expect(await jobs.get(report, 'healthy')).toMatchObject({ waitsFor: ['approval'] });
+  });
+
   it('has the real id of order-1', () => {
     expect(guide).toContain(createJobId('purchase', 'order-1'));
   });
