@@ -9,12 +9,15 @@ import { fatal } from '../core/failures/failure.ts';
  * @throws Failure `setting-malformed` where Node.js would silently ignore the proxy
  */
 export function createProxyAgent(): Agent | undefined {
-  if (!usesProxy()) return undefined;
+  const name = process.env['https_proxy'] ? 'https_proxy' : 'HTTPS_PROXY';
+  const url = process.env[name];
+  // A missing URL is no mistake, because a team's `.env` is also used outside the company's network.
+  if (!usesProxy() || !url) return undefined;
   checkNodeVersion(process.versions.node);
-  checkProxyUrl();
+  checkProxyUrl(name, url);
   // With an import, a function that only has a backoff would load HTTPS at every cold start.
   const https = process.getBuiltinModule('node:https');
-  return new https.Agent({ keepAlive: true, proxyEnv: process.env });
+  return hidePasswordInErrors(new https.Agent({ keepAlive: true, proxyEnv: process.env }));
 }
 
 /** `HTTPS_PROXY` alone is not enough: a function may have it for a partner's API, and that proxy would refuse AWS. */
@@ -36,14 +39,24 @@ function checkNodeVersion(version: string): void {
   );
 }
 
-/** A missing URL is no mistake, because a team's `.env` is also used outside the company's network. */
-function checkProxyUrl(): void {
-  const name = process.env['https_proxy'] ? 'https_proxy' : 'HTTPS_PROXY';
-  const url = process.env[name];
-  if (!url || (/^https?:\/\/.+$/.test(url) && URL.canParse(url))) return;
+function checkProxyUrl(name: string, url: string): void {
+  const hasBarePercent = /%(?![\da-f]{2})/i.test(url);
+  if (/^https?:\/\/.+$/.test(url) && URL.canParse(url) && !hasBarePercent) return;
   const withoutPassword = url.replace(/^(\w+:\/\/)?.*@/s, '$1***@');
   throw fatal(
     'setting-malformed',
     `${name} must be a URL such as "http://proxy.example:3128", with any password percent-encoded, got ${JSON.stringify(withoutPassword)}`,
   );
+}
+
+/** If the proxy refuses a tunnel, Node.js 22.21 quotes its whole URL in the error, which callers may log. */
+function hidePasswordInErrors(agent: Agent): Agent {
+  const connect = agent.createConnection.bind(agent);
+  const hide = (text = '') => text.replace(/(?<= via https?:\/\/)\S*@/, '***@');
+  agent.createConnection = (options, onConnected) =>
+    connect(options, (error, socket) => {
+      if (error) Object.assign(error, { stack: hide(error.stack), message: hide(error.message) });
+      onConnected?.(error, socket);
+    });
+  return agent;
 }

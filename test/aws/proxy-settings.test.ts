@@ -1,5 +1,8 @@
+import { Agent } from 'node:https';
+import { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createClientConfig } from '../../lib/aws/clients.ts';
+import { createProxyAgent } from '../../lib/aws/proxy.ts';
 
 const realVersion = process.versions.node;
 const setNodeVersion = (value: string) =>
@@ -28,6 +31,27 @@ describe('LANEKEEPER_USE_PROXY', () => {
     expect(createClientConfig).not.toThrow();
   });
 
+  it('is accepted on Node.js 20 where no proxy is set', () => {
+    setNodeVersion('20.19.0');
+    vi.stubEnv('HTTPS_PROXY', undefined);
+
+    expect(createClientConfig).not.toThrow();
+  });
+
+  it('hides the password that Node.js 22.21 quotes for a refused tunnel', () => {
+    const error = new Error(
+      'Failed to establish tunnel to aws:443 via http://ada:secret@proxy: HTTP/1.1 407',
+    );
+    using _ = vi
+      .spyOn(Agent.prototype, 'createConnection')
+      .mockImplementation((_options, onConnected) => void onConnected?.(error, new Socket()));
+
+    createProxyAgent()?.createConnection({}, () => {});
+
+    expect(error.message).toContain('via http://***@proxy: HTTP/1.1 407');
+    expect(error.stack).not.toContain('secret');
+  });
+
   it('must be 1 or 0, and checks nothing else if it is 0', () => {
     setNodeVersion('20.19.0');
     vi.stubEnv('LANEKEEPER_USE_PROXY', 'true');
@@ -40,6 +64,7 @@ describe('LANEKEEPER_USE_PROXY', () => {
     ['HTTPS_PROXY', 'proxy:3128', 'proxy:3128'],
     ['https_proxy', 'socks5://ada:secret@proxy', 'socks5://***@proxy'],
     ['HTTPS_PROXY', 'http://ada:se#cret@proxy', 'http://***@proxy'],
+    ['HTTPS_PROXY', 'http://ada:50%off@proxy', 'http://***@proxy'],
   ])('refuses %s=%s, and shows no password', (name, url, shown) => {
     vi.stubEnv(name, url);
 

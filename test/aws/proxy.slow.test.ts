@@ -71,7 +71,7 @@ describe('with LANEKEEPER_USE_PROXY', () => {
     [
       'refuses a command is mentioned in its error',
       { mode: 'closed', work: 'diagnose' },
-      /A proxy .* must allow this host/,
+      /403 Forbidden.*A proxy .* must allow this host/,
     ],
   ])('a proxy that %s', async (_, options, result) => {
     expect(await run(options)).toMatchObject({ result: expect.stringMatching(result), routes: [] });

@@ -115,11 +115,13 @@ export class DiagnosticHttpHandler extends HttpHandler {
       const { protocol, hostname, port } = request;
       const endpoint = `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`;
       const { code, name } = parseSdkError(cause);
+      // Only the message has the proxy's answer, such as 407 for a wrong password.
+      const reason = code === 'ERR_PROXY_TUNNEL' ? cause : code || name || cause;
       const proxyAdvice =
         protocol === 'https:'
           ? '. A proxy needs both HTTPS_PROXY and LANEKEEPER_USE_PROXY=1, and must allow this host'
           : '';
-      const message = `can't reach ${endpoint} (${code || name || cause}). Start the emulator if you use one, or check AWS_ENDPOINT_URL, the region and the network${proxyAdvice}`;
+      const message = `can't reach ${endpoint} (${reason}). Start the emulator if you use one, or check AWS_ENDPOINT_URL, the region and the network${proxyAdvice}`;
       throw transient('endpoint-unreachable', message, { cause });
     }
   }
