@@ -137,7 +137,7 @@ export async function listCancelEffects(
     outlook,
     !isRequest && job.status === 'running' && takenFromWorker,
     saved && say`${saved}.`,
-    job.generation > 0 && consumerMayUndo,
+    consumerMayUndo,
     children === 1 && say`Its child is cancelled too, unless that has succeeded.`,
     children > 1 &&
       say`Those of its ${formatCount(children, 'child', 'children')} that have not succeeded are cancelled too.`,
