@@ -35,7 +35,7 @@ jobs:
           - npm run bench -- latency
           - npm run bench -- postgres
           - npm run bench -- worker
-          - npm run docs -- costs && npm run docs -- telemetry && npm run docs -- pictures
+          - npm run docs -- costs && npm run docs -- settings && npm run docs -- telemetry && npm run docs -- pictures
           - npm run check -- pull-request
     steps:
       - uses: actions/checkout@v6
