@@ -17,7 +17,9 @@ export function createProxyAgent(): Agent | undefined {
   checkProxyUrl(name, url);
   // With an import, a function that only has a backoff would load HTTPS at every cold start.
   const https = process.getBuiltinModule('node:https');
-  return hidePasswordInErrors(new https.Agent({ keepAlive: true, proxyEnv: process.env }));
+  // The types of Node.js 20 lack `proxyEnv`, and would refuse it in a literal argument. That version never gets here.
+  const options = { keepAlive: true, proxyEnv: process.env };
+  return hidePasswordInErrors(new https.Agent(options));
 }
 
 /** `HTTPS_PROXY` alone is not enough: a function may have it for a partner's API, and that proxy would refuse AWS. */
