@@ -101,7 +101,7 @@ describe('the page of a group', () => {
 describe('the page of a job', () => {
   it('sends a notification with the id that the operator types, so that a late original is ignored', async () => {
     const { payouts, page } = await start();
-    const { id } = await payouts.submit('a', { plan: 'sleep' }, { reason: 'time' });
+    const job = await payouts.submit('a', { plan: 'sleep' }, { reason: 'time' });
     await page.goto(payouts.url + payouts.toJobPage('a'));
 
     await page.getByRole('button', { name: 'Send notification…' }).click();
@@ -110,7 +110,7 @@ describe('the page of a job', () => {
     await dialog.locator('[type=submit]').click();
     await page.getByText('The job has the notification.').waitFor();
 
-    const original = { kind: 'notify', job: { id }, name: 'confirmation', id: 'bank-7', data: {} };
+    const original = { kind: 'notify', job, name: 'confirmation', id: 'bank-7', data: {} };
     const response = await post(payouts.url, 'actions/job', original);
     expect(await response.json()).toMatchObject({ kind: 'unchanged' });
   });
