@@ -19,7 +19,9 @@ export function createProxyAgent(): Agent | undefined {
   const https = process.getBuiltinModule('node:https');
   // The types of Node.js 20 lack `proxyEnv`, and would refuse it in a literal argument. That version never gets here.
   const options = { keepAlive: true, proxyEnv: process.env };
-  return hidePasswordInErrors(new https.Agent(options));
+  const agent = new https.Agent(options);
+  hidePasswordInErrors(agent as Agent & Connector);
+  return agent;
 }
 
 /** `HTTPS_PROXY` alone is not enough: a function may have it for a partner's API, and that proxy would refuse AWS. */
@@ -51,8 +53,16 @@ function checkProxyUrl(name: string, url: string): void {
   );
 }
 
+/** Every agent has this method, but the types of Node.js 20 lack it. */
+interface Connector {
+  createConnection(
+    options: object,
+    onConnected?: (error: Error | null, socket: unknown) => void,
+  ): unknown;
+}
+
 /** If the proxy refuses a tunnel, Node.js 22.21 quotes its whole URL in the error, which callers may log. */
-function hidePasswordInErrors(agent: Agent): Agent {
+function hidePasswordInErrors(agent: Connector): void {
   const connect = agent.createConnection.bind(agent);
   const hide = (text = '') => text.replace(/(?<= via https?:\/\/)\S*@/, '***@');
   agent.createConnection = (options, onConnected) =>
@@ -60,5 +70,4 @@ function hidePasswordInErrors(agent: Agent): Agent {
       if (error) Object.assign(error, { stack: hide(error.stack), message: hide(error.message) });
       onConnected?.(error, socket);
     });
-  return agent;
 }
