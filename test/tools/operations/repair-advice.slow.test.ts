@@ -1,6 +1,8 @@
 // An operator may read nothing but what the program prints. So each advice must say what it repeats or keeps.
 
+import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { defineJob, isFailure, permanent } from '../../../lib/index.ts';
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
 import { createCli } from '../../support/cli.ts';
 import { payout, secret, startProject, toWords, transfer } from './project.ts';
@@ -163,4 +165,29 @@ it('says before the erasure of a failed job to cancel it first', async () => {
   expect((await lanekeeper('jobs erase transfer failed --reason request')).text).toContain(
     'undone by hand',
   );
+});
+
+it('keeps the advice of child-failed short enough for a parent to catch and save it 100 times', async () => {
+  const child = defineJob({
+    name: 'child',
+    input: v.null(),
+    run: () => Promise.reject(permanent('no', 'no')),
+  });
+  const parent = defineJob({
+    name: 'parent',
+    input: v.null(),
+    uses: [child],
+    async run(job) {
+      for (let n = 0; n < 100; n++)
+        await job.call(`${n}`, child, { input: null }).catch((error) => {
+          if (!isFailure(error, 'child-failed')) throw error;
+        });
+    },
+  });
+  const { local } = startProject({ jobs: [parent, child] });
+
+  await local.jobs.submit(parent, { key: 'a', input: null });
+  await local.runUntilIdle();
+
+  expect(await local.jobs.get(parent, 'a')).toMatchObject({ status: 'succeeded' });
 });

@@ -270,7 +270,7 @@ function adviseOnRepair(job: JobRow): string {
   if (job.replaysFailure)
     return 'A plain retry would only get its saved error or timeout again, so retry it from a step. That repeats the step and all later ones.';
   if (nameFailure(job) === 'child-failed')
-    return 'Retry it once its children have succeeded. It keeps its saved steps.';
+    return "Retry it once its children have succeeded. It keeps its saved steps. Don't retry a child whose work this job has refunded or replaced. If other work was undone, name the first undone step with --from. A cancelled child also needs --force, once its consumers have finished.";
   return 'Either retry it, which keeps its saved steps, or cancel it before anybody undoes its work.';
 }
 
