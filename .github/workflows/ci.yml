@@ -56,8 +56,6 @@ jobs:
           npm ci
           npm pack
           node dist/tools/cli/main.js init "$RUNNER_TEMP/shop" --from ./lanekeeper-*.tgz
-      - name: Wait for LocalStack
-        run: curl --fail --retry 60 --retry-delay 2 --retry-all-errors http://127.0.0.1:4566/_localstack/health
       - run: npm install && npm run test:localstack
         working-directory: ${{ runner.temp }}/shop
       - if: failure()
