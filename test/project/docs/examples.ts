@@ -97,7 +97,7 @@ export const connectionRefused = new TypeError('fetch failed', { cause: { code: 
 /** Makes `fetch` give these replies during one test, and 200 after them. Returns the growing list of requests. */
 export function fakeServer(...replies: readonly Reply[]) {
   const requests: { id: string | undefined; key: string | null; body: unknown }[] = [];
-  const fetch = vitest.vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, init = {}) => {
+  serve(async (url, init = {}) => {
     const { headers, body, signal } = init;
     if (!signal) throw new Error(`the request to ${url} has no signal`);
     const reply = replies[requests.length] ?? 200;
@@ -110,8 +110,13 @@ export function fakeServer(...replies: readonly Reply[]) {
     }
     return typeof reply === 'number' ? new Response('', { status: reply }) : reply;
   });
-  vitest.onTestFinished(() => fetch.mockRestore());
   return requests;
+}
+
+/** Answers `fetch` during one test. */
+export function serve(answer: typeof fetch): void {
+  const spy = vitest.vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
+  vitest.onTestFinished(() => spy.mockRestore());
 }
 
 export const repeat = <T>(value: T, times: number): T[] =>

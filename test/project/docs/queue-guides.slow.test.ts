@@ -1,5 +1,5 @@
 import { SendMessageCommand } from '@aws-sdk/client-sqs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { SqsHandler } from '../../../lib/index.ts';
 import { type Json, minutes, seconds } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
@@ -13,6 +13,7 @@ import {
   loadExample,
   type Reply,
   repeat,
+  serve,
 } from './examples.ts';
 
 const orders = [
@@ -53,12 +54,6 @@ describe.each(['shipments.ts', 'orders.ts', 'from-loop.ts'])('the handler in %s'
     },
   );
 });
-
-/** Answers `fetch` during one test. */
-function serve(answer: typeof fetch): void {
-  const spy = vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
-  onTestFinished(() => spy.mockRestore());
-}
 
 describe('"Process a queue"', () => {
   it.each([

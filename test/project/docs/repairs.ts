@@ -1,13 +1,13 @@
 // What the tests of the pages for operators share: a deployment in memory, and the guides' purchase with its partner.
 
 import { setImmediate } from 'node:timers/promises';
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { hours, milliseconds } from '../../../lib/core/time.ts';
 import type { Consumer, Job } from '../../../lib/index.ts';
 import { makeReplaceable } from '../../jobs/scenarios/deployments.ts';
 import { createCli } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
-import { type Edit, loadExample } from './examples.ts';
+import { type Edit, loadExample, serve } from './examples.ts';
 
 export type Shop = ReturnType<typeof startShop>;
 
@@ -110,7 +110,7 @@ export function startPartner() {
   /** The paths at which the partner does the work, but answers with a 504. */
   const lostAnswers = new Set<string>();
 
-  const fetch = vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, init) => {
+  serve(async (url, init) => {
     const path = new URL(String(url)).pathname.slice(1);
     const refusal = refusals.get(path);
     if (refusal !== undefined) return new Response('', { status: refusal });
@@ -125,7 +125,6 @@ export function startPartner() {
     const details = 'x'.repeat(5_000);
     return Response.json({ id: record.id, status: hasShipped ? 'shipped' : 'cancelled', details });
   });
-  onTestFinished(() => fetch.mockRestore());
 
   return {
     refusals,
