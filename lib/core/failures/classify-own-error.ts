@@ -26,7 +26,8 @@ export function classifyOwnError(error: unknown): Classification {
     (fields) =>
       isAwsDown(fields) ||
       isNetworkError(fields) ||
-      // A proxy has refused the connection. In the user's code, that could be the fault of one message's URL.
+      // A proxy has refused to connect us to AWS, which stops every message alike. A request of the user's code may be
+      // refused for the URL in one message. So this error is an outage only for our own requests.
       fields['code'] === 'ERR_PROXY_TUNNEL' ||
       deploymentErrors.test(String(fields['name'])),
   );

@@ -98,7 +98,10 @@ function listRepeatEffects(job: JobRow, calls: readonly SavedCall[]): readonly T
   );
 }
 
-/** A payment must count again, but the approval of another amount must not. Only the job's code can tell them apart. */
+/**
+ * A manager approves a refund of 10, and an operator retries the job with an input of 100. Its wait then returns the old
+ * approval. We can't discard that, because a notification may also be a payment, which nobody sends twice. So we warn.
+ */
 function describeOldNotifications(job: JobRow): Text | undefined {
   const names = new Set(listRecords(job, 'notification').map(([, { name }]) => name));
   if (names.size === 0) return undefined;
