@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import type { SQSEvent } from 'aws-lambda';
 import { createJobs } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
-import { readCommandRecord } from '../../test/aws/support/command-record.ts';
+import { readJobMessageRecord } from '../../test/aws/support/job-message-record.ts';
 import { type Measurement, measureInterleaved, median, roundTo } from '../measure.ts';
 import { createBundle } from './bundle.ts';
 import { createCertificate } from './certificate.ts';
@@ -77,7 +77,7 @@ async function submitJob({ hasFile }: Scenario): Promise<SQSEvent> {
     key: '1',
     input: { name: 'Ada', hasFile },
   });
-  return { Records: [await readCommandRecord(backend, result)] };
+  return { Records: [await readJobMessageRecord(backend, result)] };
 }
 
 /** Returns each handler's median elapsed time and CPU time, and their ratios to Powertools. */

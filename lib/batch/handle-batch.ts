@@ -105,8 +105,8 @@ export function createBatchProcessor(
     context.worker?.requestWholeGroups();
     const group = getGroup(message);
     // A message that shares a call with others is not to blame if the time runs out. So it counts as one that started
-    // late (retries/attempt-cost.ts), and the error of its timeout names `batchSize`.
-    const isShared = standardCall.isShared(message) || group.findFollowers(message).length > 0;
+    // late (retries/retry-verdict.ts), and the error of its timeout names `batchSize`.
+    const isShared = standardCall.isShared(message) || group.listLaterMessages(message).length > 0;
     const isLateStart = context.isLateStart || isShared;
     const sharesInvocation = () => context.sharesInvocation() || (isShared && !context.worker);
     const outcome = await processOne(message, { ...context, isLateStart, sharesInvocation });
@@ -163,7 +163,7 @@ class GroupBatch {
   }
 
   /** Returns the messages that may share a call with this one. */
-  findFollowers({ record }: Message<unknown>): readonly Message<string>[] {
+  listLaterMessages({ record }: Message<unknown>): readonly Message<string>[] {
     if (this.#callsOneByOne) return [];
     const start = this.messages.findIndex((message) => message.record === record);
     // The search begins at the head, so a head that must run alone has no followers.
@@ -195,8 +195,8 @@ class GroupBatch {
   /** Leaves out duplicates and ignored events. Stops at a message that can't be read, so that none overtakes it. */
   async #collectMessages(head: Message<unknown>): Promise<readonly Message<unknown>[]> {
     const { inbox } = this.#invocation;
-    const reads = this.findFollowers(head).map(async (follower) => {
-      const message = await this.parse(follower);
+    const reads = this.listLaterMessages(head).map(async (laterMessage) => {
+      const message = await this.parse(laterMessage);
       return message && (await inbox?.isDuplicate(message)) ? undefined : message;
     });
     const identify = (message: Message<unknown>) => inbox?.findId(message) ?? message.id;
@@ -231,8 +231,8 @@ class GroupBatch {
 /** Creates the call for the messages of a standard queue. Those of a FIFO queue never take part. */
 function createStandardCall(invocation: Invocation) {
   const { handler, batch, inbox } = invocation;
-  const candidates = batch.filter((message) => !isFifoRecord(message.record) && canShare(message));
-  const byRecord = new Map(candidates.map((message) => [message.record, message]));
+  const sharable = batch.filter((message) => !isFifoRecord(message.record) && canShare(message));
+  const byRecord = new Map(sharable.map((message) => [message.record, message]));
   const inboxIds = new Set<string>();
   const postponedDuplicates = new Map<SQSRecord, HandledMessage<Message<unknown>>>();
   const call = new SharedCall<SQSRecord, Message<unknown>>({

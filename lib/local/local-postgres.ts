@@ -44,7 +44,7 @@ export class LocalPostgres implements DatabaseWatch {
       run: (work) => this.#run(work),
       onSend: () => {
         this.#lastSend = parts.clock.now();
-        this.#noteBacklog('a message was sent');
+        this.#recordBacklog('a message was sent');
       },
       checkJob: (name) => requireStarted(parts, name),
     };
@@ -71,7 +71,7 @@ export class LocalPostgres implements DatabaseWatch {
   /** Asks the database, because the user's own transaction may have committed after the relay's last read. */
   async confirmEmptyOutbox(): Promise<boolean> {
     const { oldest } = await this.#postgres['~database'].call<{ oldest: number }>('measure');
-    if (oldest > 0) this.#noteBacklog('a transaction has not woken the relay');
+    if (oldest > 0) this.#recordBacklog('a transaction has not woken the relay');
     return oldest === 0;
   }
 
@@ -119,14 +119,14 @@ export class LocalPostgres implements DatabaseWatch {
   #observe(event: TelemetryEvent): void {
     if (event.kind === 'outbox-blocked' || event.kind === 'outbox-relay-failed') {
       const { code, message } = event.failure;
-      this.#noteBacklog(`the relay last failed with ${code}: ${message}`);
+      this.#recordBacklog(`the relay last failed with ${code}: ${message}`);
     }
     if (event.kind !== 'outbox-measured') return;
     if (event.oldest === 0) this.#backlog = undefined;
-    else this.#noteBacklog(this.#backlog ?? 'it has blocked groups');
+    else this.#recordBacklog(this.#backlog ?? 'it has blocked groups');
   }
 
-  #noteBacklog(reason: string): void {
+  #recordBacklog(reason: string): void {
     this.#backlog = reason;
     this.onBacklog();
   }

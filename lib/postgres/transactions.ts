@@ -73,7 +73,7 @@ export class Transactions<Tx> {
     const earlier = this.#lastCalls.get(tx as object) ?? Promise.resolve();
     const result = earlier.then(async () => {
       const fields = await request;
-      if (name === 'send') this.#noteSend();
+      if (name === 'send') this.#recordSend();
       if (this.#open.has(tx)) return this.#database.callIn<Result>(tx, name, fields);
       const result = await this.#callInUsersTransaction<Result>(tx, method, name, fields);
       // We won't see this commit. But it usually comes while the relay reads on after this wake-up.
@@ -84,7 +84,7 @@ export class Transactions<Tx> {
     return result;
   }
 
-  #noteSend(): void {
+  #recordSend(): void {
     this.#waker.checkRelay();
     this.#sendCount += 1;
     this.#database.host.onSend?.();

@@ -1,5 +1,5 @@
 import type { TelemetryEvent } from 'lanekeeper';
-import { isCommand, type JobReport, type Report } from './report.ts';
+import { isJobMessage, type JobReport, type Report } from './report.ts';
 import { exportRequests, lateExport } from './requests.ts';
 
 export const introduction = `3. Each job has one result, whatever happens to its workers
@@ -57,7 +57,7 @@ function describeEvent(event: TelemetryEvent, key = 'a job'): string | undefined
     case 'write-refused':
       return `${key}: its old worker wakes up and tries to complete it a second time. Refused.`;
     case 'message-repeated':
-      return isCommand(event)
+      return isJobMessage(event)
         ? "A finished job's message arrives again. The job doesn't run again."
         : "An event arrives again. The catalogue doesn't count it twice.";
     case 'gap-filled':

@@ -29,7 +29,7 @@ export async function buildReport({ local, keys }: ExportsResult) {
     publishedEvents,
     duplicates: {
       submissions: requests.length - local.telemetry('job-submitted').length,
-      commands: local.telemetry('message-repeated').filter(isCommand).length,
+      commands: local.telemetry('message-repeated').filter(isJobMessage).length,
       events: events.length - publishedEvents,
     },
     catalogue: await describeCatalogue(local, views),
@@ -37,7 +37,7 @@ export async function buildReport({ local, keys }: ExportsResult) {
 }
 
 /** Checks whether a message went to a job's worker. */
-export function isCommand({ queue }: { readonly queue: string }): boolean {
+export function isJobMessage({ queue }: { readonly queue: string }): boolean {
   return queue.includes('job-');
 }
 

@@ -8,7 +8,7 @@ import { arn } from '../infra/company-stacks.ts';
 import { findUnneededGrants } from '../project/aws-rules/grants.ts';
 import { type AccessRequest, findRefused, toRoleArn } from '../project/aws-rules/iam.ts';
 import { readOperatorPolicies, recordCalls } from '../project/aws-rules/operator.ts';
-import { followUpJob } from './support/command-record.ts';
+import { reconcileStoredJob } from './support/job-message-record.ts';
 import { createMapping } from './support/mappings.ts';
 import { startRunningStack } from './support/running-stack.ts';
 
@@ -94,7 +94,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
 
   await act('job', { kind: 'retry', job: { id, generation: 1, status: 'failed' } });
   await act('job', { kind: 'cancel', job: { id: next.id, generation: 0, status: 'waiting' } });
-  await followUpJob(source.backend, next.id, { kind: 'refused', reason: 'too large' });
+  await reconcileStoredJob(source.backend, next.id, { kind: 'refused', reason: 'too large' });
   await act('queue', { kind: 'resend' });
   await act('queue', { kind: 'redrive', queue: 'mails', until: Number.MAX_SAFE_INTEGER });
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);

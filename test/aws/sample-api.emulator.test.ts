@@ -5,7 +5,7 @@ import wrap from '../../functions/middleware.ts';
 import type { Backend, Handler } from '../../lib/index.ts';
 import { sendRequest as call, context } from '../project/functions/export/requests.ts';
 import { createSqsEvent } from '../support/backend.ts';
-import { readCommandRecord } from './support/command-record.ts';
+import { readJobMessageRecord } from './support/job-message-record.ts';
 import { createTestResources } from './support/resources.ts';
 
 describe('the Lambda handlers of the sample on AWS', () => {
@@ -30,7 +30,7 @@ describe('the Lambda handlers of the sample on AWS', () => {
     const self = String(submitted.headers['location']);
     const early = await call({ path: `${self}/result` });
 
-    const record = await readCommandRecord(backend, submitted.body);
+    const record = await readJobMessageRecord(backend, submitted.body);
     const response = await worker(createSqsEvent(record), context);
     const finished = await call({ path: self });
     const redirect = await call({ path: `${self}/result` });

@@ -5,7 +5,7 @@ import { startWorker } from 'lanekeeper/worker';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { exportJob } from '../../functions/export/job.ts';
 import { addMiddleware } from '../../functions/middleware.ts';
-import { readCommandRecord } from './support/command-record.ts';
+import { readJobMessageRecord } from './support/job-message-record.ts';
 import { countMessages, createFifoQueue } from './support/queues.ts';
 import { createTestResources } from './support/resources.ts';
 
@@ -20,7 +20,7 @@ describe('the sample in a worker', () => {
     const jobs = createJobs(backend);
     await jobs.submit(exportJob, { key: 'a', input: { dataset: 'cars.json' } });
     const job = (await jobs.get(exportJob, 'a')) ?? expect.unreachable();
-    const { body } = await readCommandRecord(backend, job);
+    const { body } = await readJobMessageRecord(backend, job);
     const QueueUrl = await createFifoQueue();
     const ids = { MessageGroupId: 'a', MessageDeduplicationId: 'a' };
     await new SQSClient({}).send(new SendMessageCommand({ QueueUrl, MessageBody: body, ...ids }));

@@ -28,7 +28,7 @@ import {
   completeWithInput,
   countJob,
   runRelay,
-  submitCommands,
+  submitJobMessages,
 } from '../support/count-job.ts';
 import { createQueueHandler } from '../support/queues.ts';
 
@@ -73,7 +73,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
       ])
         await request.catch((error: unknown) => refusals.push(errorCode(error)));
     });
-    const [record] = await submitCommands(base, job, 'A1');
+    const [record] = await submitJobMessages(base, job, 'A1');
     const response = await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
@@ -118,7 +118,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
     const job = countJob(async (attempt) => {
       await attempt.progress({ percent: 1 });
     });
-    const [record] = await submitCommands(base, job, 'A1');
+    const [record] = await submitJobMessages(base, job, 'A1');
     let commits = 0;
     const store = Object.assign(Object.create(base.store) as Store, {
       commit: (...args: Parameters<Store['commit']>) => {
@@ -150,7 +150,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
       },
       { timeout: seconds(10) },
     );
-    const [record] = await submitCommands(base, job, 'A1');
+    const [record] = await submitJobMessages(base, job, 'A1');
 
     await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
@@ -188,7 +188,7 @@ describe('an attempt that ends while it uploads the large input of its next job'
         complete({ writes: [{ submit: large, key: 'next', input: 'x'.repeat(20_000) }] }),
       { uses: [large] },
     );
-    const [record] = await submitCommands(base, job, 'A1');
+    const [record] = await submitJobMessages(base, job, 'A1');
 
     await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
@@ -204,7 +204,7 @@ describe('an invocation that has responded', () => {
   it('does not resend a completion whose response was lost', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
-    const [record] = await submitCommands(backend, job, 'A1');
+    const [record] = await submitJobMessages(backend, job, 'A1');
     const wasScopeOpen: boolean[] = [];
     let resolveEnd = (): void => {};
     const end = new Promise<void>((resolve) => {
@@ -253,7 +253,7 @@ describe('an invocation that has responded', () => {
       })();
       leftover = attempt.writeFile('late', slow, textMetadata).catch(errorCode);
     });
-    const [record] = await submitCommands(backend, job, 'A1');
+    const [record] = await submitJobMessages(backend, job, 'A1');
 
     const response = await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
@@ -308,7 +308,7 @@ describe('a sweep that resumes after its timeout', () => {
       await attempt.writeFile('a', 'x', textMetadata);
       await attempt.writeFile('b', 'x', textMetadata);
     });
-    const [record] = await submitCommands(base, job, 'A1');
+    const [record] = await submitJobMessages(base, job, 'A1');
     await createHandlerOn(job, base)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),

@@ -17,7 +17,7 @@ import {
 import { buildFunctionLimits } from '../../lib/plan/access/queue-access.ts';
 import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createRecord, createSqsEvent, createTestBackend } from '../support/backend.ts';
-import { countJob, submitCommands } from '../support/count-job.ts';
+import { countJob, submitJobMessages } from '../support/count-job.ts';
 import { kafkaEvent, kafkaRecord } from './streams/events.ts';
 
 const [kind, variant] = process.argv.slice(2);
@@ -62,7 +62,7 @@ async function prepare(): Promise<[(event: never, context: Context) => Promise<u
   const job = countJob(({ key, signal }) => work(key, signal));
   return [
     createHandlerOn(job, backend),
-    createSqsEvent(...(await submitCommands(memory, job, ...names))),
+    createSqsEvent(...(await submitJobMessages(memory, job, ...names))),
   ];
 }
 

@@ -13,7 +13,7 @@ import { describe, expect, it } from 'vitest';
 import {
   byCustomer,
   describeJob,
-  findLineRows,
+  findSemaphoreRows,
   range,
   request,
   submitEach,
@@ -56,7 +56,7 @@ describe.each(['lambda', 'container'] as const)('a job whose worker crashes on %
 
     await local.runUntilIdle();
     expect(starts).toEqual([0, 0, 2, 0, 1]);
-    expect(await findLineRows(local)).toEqual([]);
+    expect(await findSemaphoreRows(local)).toEqual([]);
   });
 
   it('shows operators the crash, and not the error of an earlier attempt', async () => {

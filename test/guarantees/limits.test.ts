@@ -5,7 +5,7 @@ import { createWork, defineLimited } from '../support/limited-job.ts';
 import {
   byCustomer,
   describeJob,
-  findLineRows,
+  findSemaphoreRows,
   range,
   request,
   submitEach,
@@ -26,7 +26,7 @@ describe('a limit', () => {
     await local.runUntilIdle();
 
     expect(seen).toEqual({ running: 0, most: 3, ended: 20 });
-    expect(await findLineRows(local)).toEqual([]);
+    expect(await findSemaphoreRows(local)).toEqual([]);
   });
 
   it.each([seconds(0.25), seconds(20), minutes(5)])(
@@ -79,7 +79,7 @@ describe('a slot of a limit', () => {
       await local.runUntilIdle();
 
       expect(await describeJob(local, call, 'ada-1')).toBe('succeeded');
-      expect(await findLineRows(local)).toEqual([]);
+      expect(await findSemaphoreRows(local)).toEqual([]);
     },
   );
 

@@ -3,7 +3,7 @@ import { crashWorker, startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import {
   byCustomer,
-  findLineRows,
+  findSemaphoreRows,
   range,
   request,
   submitEach,
@@ -73,7 +73,7 @@ describe('200 jobs of two kinds in 10 shared groups', () => {
           ends.filter(({ groupId }) => groupId === customer).map(({ job }) => keys.get(job)),
         ).toEqual(range(20).map((n) => `${customer}-${n}`));
       expect(local.telemetry('job-crashed').length).toBeGreaterThan(10);
-      expect(await findLineRows(local)).toEqual([]);
+      expect(await findSemaphoreRows(local)).toEqual([]);
     },
   );
 });

@@ -5,7 +5,7 @@ import { countMostStarts, defineLimited, listStarts } from '../support/limited-j
 import {
   byCustomer,
   describeJob,
-  findLineRows,
+  findSemaphoreRows,
   range,
   request,
   submitEach,
@@ -19,7 +19,7 @@ const oneAnHour = { rate: { count: 1, per: hours(1) } };
 async function expectAllEnded(local: LocalEnvironment, count: number): Promise<void> {
   expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
   expect(local.telemetry('job-succeeded')).toHaveLength(count);
-  expect(await findLineRows(local)).toEqual([]);
+  expect(await findSemaphoreRows(local)).toEqual([]);
 }
 
 describe('a rate of 10 a minute', () => {

@@ -37,7 +37,7 @@ export function getFailedIds({ batchItemFailures }: SQSBatchResponse): string[] 
 }
 
 /** Runs the relay, and delivers the newest command of a job to a worker that has `timeout` to process it. */
-export async function deliverLastCommand(backend: TestBackend, job: Job, timeout?: Duration) {
+export async function deliverLastJobMessage(backend: TestBackend, job: Job, timeout?: Duration) {
   await runRelay(backend);
   const command = backend.sent.findLast(({ target }) => target === `job-${job.name}`);
   const record = createRecord('A1', { body: command?.entry.body ?? '' });

@@ -32,7 +32,7 @@ export const countJob = (run: CountRun<Usable>, { uses = [], ...settings }: Atte
 export const completeWithInput: CountRun = async (job) => ({ n: job.input.n });
 
 /** Submits a job for each name, and returns their commands. `B2` has the input 2, and its record the message group `B`. */
-export async function submitCommands(
+export async function submitJobMessages(
   backend: TestBackend,
   job: ReturnType<typeof countJob>,
   ...names: readonly string[]
@@ -43,11 +43,11 @@ export async function submitCommands(
       input: { n: Number(name.slice(1)) },
     });
   await runRelay(backend);
-  return names.map((name) => findCommand(backend, name));
+  return names.map((name) => findJobMessage(backend, name));
 }
 
 /** Returns the newest published command of a job as an SQS record. */
-export function findCommand(backend: TestBackend, name: string): SQSRecord {
+export function findJobMessage(backend: TestBackend, name: string): SQSRecord {
   const { id } = backend.job('count', name) as { id?: string };
   const command = backend.sent.findLast(
     ({ target, entry }) => target === 'job-count' && JSON.parse(entry.body).subject === (id ?? ''),

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { defineJob, permanent, seconds } from '../../lib/index.ts';
 
 /** How the first attempt of {@link fullPathJob} ends. */
-export type PathEnding = 'complete' | 'fail' | 'retry-later';
+export type PathOutcome = 'complete' | 'fail' | 'retry-later';
 
 const defineWalk = (settings: { readonly group?: () => string }) =>
   defineJob({
@@ -34,11 +34,11 @@ async function* createChunks(): AsyncGenerator<string> {
   yield 'two';
 }
 
-export const finalEventTypes: Record<PathEnding, string> = {
+export const finalEventTypes: Record<PathOutcome, string> = {
   complete: 'walk.succeeded',
   fail: 'walk.failed',
   'retry-later': 'walk.succeeded',
 };
 
 /** Creates an input that is too large for the job's row, so that the worker has to read it from S3. */
-export const createLargeInput = (ending: PathEnding) => ({ ending, padding: 'x'.repeat(20_000) });
+export const createLargeInput = (ending: PathOutcome) => ({ ending, padding: 'x'.repeat(20_000) });

@@ -3,7 +3,7 @@ import { addDuration } from '../../lib/core/time.ts';
 import { createJobs } from '../../lib/index.ts';
 import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, type TestBackend } from './backend.ts';
-import { completeWithInput, countJob, findCommand, runRelay, runTimer } from './count-job.ts';
+import { completeWithInput, countJob, findJobMessage, runRelay, runTimer } from './count-job.ts';
 
 export const job = countJob(completeWithInput);
 
@@ -13,7 +13,10 @@ export const submit = (backend: TestBackend, name: string) =>
 
 /** Runs a job whose command was published. Its final event is not published yet. */
 export const runJob = (backend: TestBackend, name: string) =>
-  createHandlerOn(job, backend)(createSqsEvent(findCommand(backend, name)), createContext(backend));
+  createHandlerOn(job, backend)(
+    createSqsEvent(findJobMessage(backend, name)),
+    createContext(backend),
+  );
 
 /** Removes all records from the stream and returns them. */
 export const takeStreamRecords = (backend: TestBackend) =>

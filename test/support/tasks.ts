@@ -44,7 +44,7 @@ export async function describeJob({ jobs }: LocalEnvironment, job: Job, key: str
 }
 
 /** Returns the rows that groups and limits have in the table `jobs`. None may be left when all jobs have ended. */
-export async function findLineRows({ backend }: LocalEnvironment): Promise<unknown[]> {
+export async function findSemaphoreRows({ backend }: LocalEnvironment): Promise<unknown[]> {
   const rows: unknown[] = [];
   for await (const row of backend.store.scan('jobs'))
     if (/^(slot|waiting)#/.test(String(row['sk']))) rows.push(row);

@@ -19,7 +19,7 @@ interface RunOptions {
 
 /** Remembers whether code has read its signal. */
 interface SignalReads {
-  note(): void;
+  record(): void;
   hasAny(): boolean;
 }
 
@@ -38,7 +38,7 @@ export async function runToEnd<Context extends { readonly signal: AbortSignal }>
   const { signal } = context;
   const watched = new Proxy(context, {
     get(target, field) {
-      if (field === 'signal') reads.note();
+      if (field === 'signal') reads.record();
       return field === unwatchedField ? target : Reflect.get(target, field);
     },
   });
@@ -50,7 +50,7 @@ export async function runToEnd<Context extends { readonly signal: AbortSignal }>
 function createReads(): SignalReads {
   let hasRead = false;
   return {
-    note() {
+    record() {
       hasRead = true;
     },
     hasAny: () => hasRead,

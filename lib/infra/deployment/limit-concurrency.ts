@@ -1,5 +1,5 @@
 import { Annotations } from 'aws-cdk-lib';
-import { maxConcurrency } from '../../jobs/definition/line-settings.ts';
+import { maxConcurrency } from '../../jobs/definition/semaphore-settings.ts';
 import { LambdaQueue } from '../queues/lambda-queue.ts';
 import type { Worker } from '../queues/workers.ts';
 import type { Deployment } from './deployment.ts';

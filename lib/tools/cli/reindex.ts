@@ -15,10 +15,10 @@ The exit code is 1 if a row is malformed, or if two jobs run in one group or hav
     const report = await reindexJobs(withReadProgress(shell, deployment.source).backend, {
       dryRun,
     });
-    const { jobs, updatedJobs, repairedLines, problems } = report;
+    const { jobs, updatedJobs, repairedGroupsAndLimits, problems } = report;
     deployment.printResult({ ...report, dryRun }, [
       `${dryRun ? 'would update' : 'updated'} the index keys or the expiry of ${formatNumber(updatedJobs)} of ${formatCount(jobs, 'job')}`,
-      `${dryRun ? 'would repair' : 'repaired'} ${formatCount(repairedLines, 'group or limit', 'groups or limits')}`,
+      `${dryRun ? 'would repair' : 'repaired'} ${formatCount(repairedGroupsAndLimits, 'group or limit', 'groups or limits')}`,
       ...problems,
     ]);
     return problems.length === 0 ? 'succeeded' : 'failed';

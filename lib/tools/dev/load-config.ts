@@ -20,16 +20,16 @@ export function loadProjectConfig(shell: { cwd: string; configPath?: string | un
 
 /** Returns the absolute path of the config. Without `path`, it tries the default names in `cwd`. */
 export function findConfigFile(path: string | undefined, cwd: string): string {
-  const candidates = (path === undefined ? configFileNames : [path]).map((name) =>
+  const possibleFiles = (path === undefined ? configFileNames : [path]).map((name) =>
     resolve(cwd, name),
   );
-  const file = candidates.find((each) => existsSync(each) && statSync(each).isFile());
+  const file = possibleFiles.find((each) => existsSync(each) && statSync(each).isFile());
   if (file !== undefined) return file;
   throw fatal(
     'config-missing',
     path === undefined
       ? `there is no ${configFileNames[0]} in ${cwd}. Create one with "export default defineConfig({ jobs: [...] })", or pass --config`
-      : `there is no file ${candidates[0]}`,
+      : `there is no file ${possibleFiles[0]}`,
   );
 }
 

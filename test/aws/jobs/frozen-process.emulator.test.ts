@@ -10,8 +10,8 @@ import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../../support/backend.ts';
 import { unpackRow } from '../../support/job-rows.ts';
-import { followUpJob, readCommandRecord } from '../support/command-record.ts';
 import { context, multipartSize } from '../support/fixtures.ts';
+import { readJobMessageRecord, reconcileStoredJob } from '../support/job-message-record.ts';
 import { type FaultProxy, startProxy } from '../support/proxy.ts';
 import { createTestResources, type TestResources } from '../support/resources.ts';
 import { WorkerProcess } from '../support/worker-process.ts';
@@ -102,7 +102,7 @@ describe('a real process that is frozen beyond its deadline', () => {
       key,
       input: { size },
     });
-    return createSqsEvent(await readCommandRecord(resources.backend, result));
+    return createSqsEvent(await readJobMessageRecord(resources.backend, result));
   }
 
   async function readRowAndResult(exportKey: string) {
@@ -136,8 +136,8 @@ describe('a real process that is frozen beyond its deadline', () => {
     const backend = { store, bucket, sender, visibility, random, observe, clock };
     const handler = createHandlerOn(successorJob, backend);
     while ((await handler(event, context)).batchItemFailures.length > 0) await sleep(1_000);
-    await followUpJob(backend, id);
-    await handler(createSqsEvent(await readCommandRecord(backend, { id })), context);
+    await reconcileStoredJob(backend, id);
+    await handler(createSqsEvent(await readJobMessageRecord(backend, { id })), context);
   }
 
   it.concurrent.for(scenarios)(

@@ -68,7 +68,7 @@ async function collectEvents(stack: JobStack, workers: Workers): Promise<readonl
   const events: Envelope[] = [];
   for (let round = 1; round <= 100 && events.length < requests.length; round++) {
     const offset = minutes(round * minutesPerRound);
-    const commands = await stack.receiveCommands();
+    const commands = await stack.receiveJobMessages();
     await Promise.all([
       stack.runTimer(offset),
       ...commands.map((record) => workers.deliver(record, offset)),

@@ -18,7 +18,7 @@ async function delayGroup() {
   const stack = await createJobStack([job]);
   const jobs = createJobs(stopClock(stack.backend));
   for (const key of ['first', 'second']) await jobs.submit(job, { key, input: null });
-  await stack.runCommands();
+  await stack.runJobMessages();
   expect(runs).toEqual(['first']);
   expect(await countMessages(stack.queues.commands)).toBe(0);
   return { ...stack, jobs, job, runs };
@@ -26,20 +26,20 @@ async function delayGroup() {
 
 describe('a delayed job on AWS', () => {
   it('runs at once after a retry, before the rest of its group', async () => {
-    const { jobs, job, runs, runCommands } = await delayGroup();
+    const { jobs, job, runs, runJobMessages } = await delayGroup();
 
     expect(await jobs.retry(job, 'first')).toMatchObject({ status: 'queued' });
-    await runCommands();
+    await runJobMessages();
 
     expect(runs).toEqual(['first', 'first', 'second']);
   });
 
   it('frees its group after a cancel', async () => {
-    const { jobs, job, runs, runCommands, runTimer } = await delayGroup();
+    const { jobs, job, runs, runJobMessages, runTimer } = await delayGroup();
 
     expect(await jobs.cancel(job, 'first')).toMatchObject({ status: 'cancelled' });
     await runTimer(minutes(3));
-    await runCommands();
+    await runJobMessages();
 
     expect(runs).toEqual(['first', 'second']);
     expect(await jobs.cancel(job, 'first')).toMatchObject({ status: 'cancelled' });

@@ -15,7 +15,7 @@ it('passes a slot through a group with two keys on DynamoDB', async () => {
       runs.push(key);
     },
   });
-  const { backend, runCommands, runTimer } = await createJobStack([report]);
+  const { backend, runJobMessages, runTimer } = await createJobStack([report]);
   const jobs = createJobs(stopClock(backend));
   await jobs.submit(report, { key: 'a', input: { customer: 'ada', group: 'F' } });
   await runTimer(minutes(3));
@@ -25,7 +25,7 @@ it('passes a slot through a group with two keys on DynamoDB', async () => {
 
   expect(await jobs.get(report, 'b')).toMatchObject({ status: 'waiting', reason: 'limit' });
   expect(await jobs.get(report, 'c')).toMatchObject({ status: 'waiting', reason: 'group' });
-  await runCommands();
+  await runJobMessages();
   expect(runs).toEqual(['a', 'b', 'c']);
 });
 
@@ -36,13 +36,13 @@ it('starts one job of a rate on DynamoDB, and lets the next wait for its time', 
     limit: { rate: { count: 1, per: hours(1) } },
     run: async () => {},
   });
-  const { backend, runCommands, runTimer } = await createJobStack([report]);
+  const { backend, runJobMessages, runTimer } = await createJobStack([report]);
   const jobs = createJobs(stopClock(backend));
   for (const key of 'abc') await jobs.submit(report, { key, input: null });
   await runTimer(minutes(3));
   const before = backend.clock.now();
 
-  await runCommands();
+  await runJobMessages();
 
   expect(await Promise.all([...'abc'].map((key) => jobs.get(report, key)))).toMatchObject([
     { status: 'succeeded' },

@@ -6,8 +6,8 @@ import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../../support/backend.ts';
 import { getFile } from '../../support/job-file.ts';
 import { stopClock } from '../support/clocks.ts';
-import { readCommandRecord } from '../support/command-record.ts';
 import { context } from '../support/fixtures.ts';
+import { readJobMessageRecord } from '../support/job-message-record.ts';
 import { type FaultProxy, startProxy } from '../support/proxy.ts';
 import { createTestResources, type TestResources } from '../support/resources.ts';
 
@@ -40,7 +40,7 @@ describe('a job on AWS', () => {
     proxy.clear();
     const job = await submit(backend, 'happy');
     const submitOperations = proxy.requests.map(({ operation }) => operation);
-    const record = await readCommandRecord(resources.backend, job);
+    const record = await readJobMessageRecord(resources.backend, job);
     proxy.clear();
 
     const response = await createHandlerOn(countJob, backend)(createSqsEvent(record), context);
@@ -69,7 +69,7 @@ describe('a job on AWS', () => {
     'succeeds once even if the response to %s is lost',
     async (step, operation, earlierUpdates) => {
       const job = await submit(backend, step);
-      const record = await readCommandRecord(resources.backend, job);
+      const record = await readJobMessageRecord(resources.backend, job);
       proxy.clear();
       const { store, bucket, sender } = backend;
       const lossyBackend = { ...backend, store, bucket, sender };
@@ -104,7 +104,7 @@ describe('a job on AWS', () => {
       Array.from({ length: 50 }, () => jobs.submit(countJob, { key: 'race', input: { n: 1 } })),
     );
     const job = await submit(resources.backend, 'race');
-    const record = await readCommandRecord(resources.backend, job);
+    const record = await readJobMessageRecord(resources.backend, job);
     let runs = 0;
     let finishJob = (): void => {};
     const othersFinished = new Promise<void>((resolve) => {
@@ -142,7 +142,7 @@ describe('a job on AWS', () => {
   it('offers its result at a presigned URL', async () => {
     const job = await submit(backend, 'address');
     await createHandlerOn(countJob, backend)(
-      createSqsEvent(await readCommandRecord(resources.backend, job)),
+      createSqsEvent(await readJobMessageRecord(resources.backend, job)),
       context,
     );
 

@@ -5,8 +5,8 @@ import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../../support/backend.ts';
 import { orderJob } from '../../support/order-job.ts';
 import { stopClock } from '../support/clocks.ts';
-import { readCommandRecord } from '../support/command-record.ts';
 import { context } from '../support/fixtures.ts';
+import { readJobMessageRecord } from '../support/job-message-record.ts';
 import { createJobStack } from '../support/job-stack.ts';
 
 // test/jobs/steps/order.slow.test.ts crashes the same job at each of its requests.
@@ -22,7 +22,7 @@ it.each([
   const { backend, runTimer } = await createJobStack([order]);
   const jobs = createJobs(backend);
   async function deliverCommand(hour: number): Promise<void> {
-    const record = await readCommandRecord(backend, { id: createJobId('order', 'a') });
+    const record = await readJobMessageRecord(backend, { id: createJobId('order', 'a') });
     const handler = createHandlerOn(order, stopClock(backend, hours(hour)));
     expect(await handler(createSqsEvent(record), context)).toEqual({ batchItemFailures: [] });
   }

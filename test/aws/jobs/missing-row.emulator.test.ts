@@ -14,8 +14,8 @@ import { createLocalTables } from '../../../lib/local/local-tables.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createResources } from '../../../lib/tools/dev/emulator/create-resources.ts';
 import { createRecord, createSqsEvent } from '../../support/backend.ts';
-import { readCommandRecord } from '../support/command-record.ts';
 import { context } from '../support/fixtures.ts';
+import { readJobMessageRecord } from '../support/job-message-record.ts';
 import { createJobStack } from '../support/job-stack.ts';
 import { createFifoQueue, uniqueName } from '../support/queues.ts';
 import { endpoint } from '../support/real-aws.ts';
@@ -87,7 +87,7 @@ describe('an update of a row that is not saved yet', () => {
     const job = await jobs.submit(payment, { key: 'j', input: null });
     const deliver = async () =>
       createHandlerOn(payment, backend)(
-        createSqsEvent(await readCommandRecord(backend, job)),
+        createSqsEvent(await readJobMessageRecord(backend, job)),
         context,
       );
 

@@ -5,8 +5,8 @@ import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createResources } from '../../../lib/tools/dev/emulator/create-resources.ts';
 import { loadExample } from '../../project/docs/examples.ts';
 import { createSqsEvent } from '../../support/backend.ts';
-import { readCommandRecord } from '../support/command-record.ts';
 import { context } from '../support/fixtures.ts';
+import { readJobMessageRecord } from '../support/job-message-record.ts';
 import { createJobStack } from '../support/job-stack.ts';
 import { uniqueName } from '../support/queues.ts';
 import { endpoint } from '../support/real-aws.ts';
@@ -21,7 +21,7 @@ it('"Keep only the newest result" links to the newest file', async () => {
   for (const version of [1, 3, 2]) {
     const input = { id: 'memo', version, text: `text ${version}` };
     const job = await createJobs(backend).submit(render, { key: `memo:${version}`, input });
-    const event = createSqsEvent(await readCommandRecord(backend, job));
+    const event = createSqsEvent(await readJobMessageRecord(backend, job));
     await createHandlerOn(render, backend)(event, context);
     expect(await createJobs(backend).get(render, job.key)).toMatchObject({ status: 'succeeded' });
   }

@@ -5,7 +5,7 @@ import { onAws } from '../../../lib/aws/index.ts';
 import { createJobs, defineJob } from '../../../lib/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
-import { countJob, submitCommands } from '../../support/count-job.ts';
+import { countJob, submitJobMessages } from '../../support/count-job.ts';
 import { useFakeCredentials } from '../support/credentials.ts';
 import { mebibytes, multipartSize } from '../support/fixtures.ts';
 import { startStubEndpoint } from '../support/stub-endpoint.ts';
@@ -47,7 +47,7 @@ describe('an upload whose answer has the status 200, but no ETag', () => {
       const file = await attempt.writeFile('a', mebibytes(size, 0), { contentType: 'text/plain' });
       return attempt.complete({ file, output: { n: 1 } });
     });
-    const commands = await submitCommands(backend, job, 'A1');
+    const commands = await submitJobMessages(backend, job, 'A1');
 
     const handler = createHandlerOn(job, { ...backend, bucket });
     await handler(createSqsEvent(...commands), createContext(backend));

@@ -29,7 +29,7 @@ export async function createDeployment(): Promise<TestDeployment> {
   const resources = await createTestResources();
   const { settings } = resources;
   const name = settings.bucket ?? '';
-  const queue = await createCommandQueue();
+  const queue = await createJobQueue();
   const { QueueUrl: wakeUps = '' } = await new SQSClient({}).send(
     new CreateQueueCommand({ QueueName: uniqueName(), Attributes: { VisibilityTimeout: '90' } }),
   );
@@ -61,7 +61,7 @@ export async function putRule(Name: string, State: 'ENABLED' | 'DISABLED'): Prom
 }
 
 /** Creates a FIFO queue with a dead-letter queue, and a visibility timeout of six function timeouts. */
-export async function createCommandQueue(overrides: Record<string, string> = {}): Promise<string> {
+export async function createJobQueue(overrides: Record<string, string> = {}): Promise<string> {
   const sqs = new SQSClient({});
   const createQueue = async (attributes: Record<string, string>): Promise<string> => {
     const { QueueUrl = '' } = await sqs.send(

@@ -24,22 +24,22 @@ export async function createJobStack(jobs: readonly Job[]) {
   const backend = onAws({ ...settings, observe() {} });
   const queue = { url: commands, arn: await readQueueArn(commands) };
   const source = new QueueSource(process.env['AWS_ENDPOINT_URL'] ?? '', queue, 0);
-  const receiveCommands = async () => [...(await source.receive(new AbortController().signal))];
+  const receiveJobMessages = async () => [...(await source.receive(new AbortController().signal))];
   return {
     settings,
     backend,
     queues: { commands, events },
-    receiveCommands,
+    receiveJobMessages,
     /** Runs the timer's work of one minute, `offset` from now. */
     runTimer: (offset: Duration) => timerHandler(stopClock(backend, offset))({}, context),
     /** Gives the commands to a worker until the queue is empty. */
-    async runCommands(): Promise<void> {
+    async runJobMessages(): Promise<void> {
       const handler = createHandlerOn(jobs, stopClock(backend));
-      for (let Records = await receiveCommands(); Records.length > 0; ) {
+      for (let Records = await receiveJobMessages(); Records.length > 0; ) {
         const { batchItemFailures } = await handler({ Records }, context);
         if (batchItemFailures.length > 0) throw new Error('the worker has returned a command');
         await source.delete(Records);
-        Records = await receiveCommands();
+        Records = await receiveJobMessages();
       }
     },
   };

@@ -14,8 +14,8 @@ import {
   completeWithInput,
   countJob,
   createUnreliableStore,
-  findCommand,
-  submitCommands,
+  findJobMessage,
+  submitJobMessages,
 } from '../../support/count-job.ts';
 import { advanceClock, type CountJob } from '../helpers.ts';
 
@@ -39,11 +39,11 @@ async function recordAbortReasons(
     },
     { timeout },
   );
-  await submitCommands(backend, job, 'A1');
+  await submitJobMessages(backend, job, 'A1');
   await advanceUntilSettled(
     backend,
     createHandlerOn(job, backend)(
-      createSqsEvent(findCommand(backend, 'A1')),
+      createSqsEvent(findJobMessage(backend, 'A1')),
       createContext(backend),
     ),
   );

@@ -9,7 +9,7 @@ import {
   createTestBackend,
   type TestBackend,
 } from '../../support/backend.ts';
-import { advanceUntilSettled, countJob, submitCommands } from '../../support/count-job.ts';
+import { advanceUntilSettled, countJob, submitJobMessages } from '../../support/count-job.ts';
 
 /** Runs `work` as a job, and returns the note that its row shows when `work` has ended. */
 async function runAndReadNote(
@@ -21,7 +21,7 @@ async function runAndReadNote(
     await work(attempt);
     note = backend.job('count', 'A1')['progress'];
   });
-  const event = createSqsEvent(...(await submitCommands(backend, job, 'A1')));
+  const event = createSqsEvent(...(await submitJobMessages(backend, job, 'A1')));
   await advanceUntilSettled(backend, createHandlerOn(job, backend)(event, createContext(backend)));
   expect(backend.job('count', 'A1')).toMatchObject({ status: 'succeeded' });
   return note;
@@ -192,7 +192,7 @@ describe('a loop that computes and awaits only its progress notes', () => {
       await attempt.progress(2);
       reason = attempt.signal.reason;
     });
-    const event = createSqsEvent(...(await submitCommands(backend, job, 'A1')));
+    const event = createSqsEvent(...(await submitJobMessages(backend, job, 'A1')));
 
     await advanceUntilSettled(
       backend,

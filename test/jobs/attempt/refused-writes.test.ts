@@ -15,8 +15,8 @@ import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
-  findCommand,
-  submitCommands,
+  findJobMessage,
+  submitJobMessages,
 } from '../../support/count-job.ts';
 import { createLargeInput, fullPathJob } from '../../support/full-path-job.ts';
 import { incarnation, runningJob, testTime } from '../../support/job-rows.ts';
@@ -132,13 +132,13 @@ async function runSupersededJob(backend: TestBackend, commit: Store['commit'], n
     for (let i = 0; i < notes; i++) await attempt.progress({ i }).catch(() => {});
     return completeWithInput(attempt);
   });
-  await submitCommands(backend, job, 'A1');
+  await submitJobMessages(backend, job, 'A1');
   const store = Object.assign(Object.create(backend.store) as Store, { commit });
   const handler = createHandlerOn(job, { ...backend, store });
   const started = backend.clock.now();
   const response = await advanceUntilSettled(
     backend,
-    handler(createSqsEvent(findCommand(backend, 'A1')), createContext(backend)),
+    handler(createSqsEvent(findJobMessage(backend, 'A1')), createContext(backend)),
   );
   const failedIds = getFailedIds(response);
   return { failedIds, duration: backend.clock.now() - started };

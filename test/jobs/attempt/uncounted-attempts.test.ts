@@ -8,9 +8,9 @@ import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
-  submitCommands,
+  submitJobMessages,
 } from '../../support/count-job.ts';
-import { deliverLastCommand, endWait, getFailedIds } from '../helpers.ts';
+import { deliverLastJobMessage, endWait, getFailedIds } from '../helpers.ts';
 
 const uncounted = { status: 'waiting', reason: 'retry', failures: 0, crashes: 0 };
 
@@ -30,7 +30,7 @@ describe.each([
       },
       { retry: { maxAttempts: 1 }, timeout },
     );
-    const event = createSqsEvent(...(await submitCommands(backend, job, ...names)));
+    const event = createSqsEvent(...(await submitJobMessages(backend, job, ...names)));
     await advanceUntilSettled(
       backend,
       createHandlerOn(job, backend)(event, createContext(backend)),
@@ -67,15 +67,15 @@ describe('a worker of an older deployment', () => {
     const backend = createTestBackend();
     const newJob = countJob(completeWithInput);
     const oldJob = defineJob({ name: 'count', input, run: async () => {} });
-    await submitCommands(backend, newJob, 'A1');
+    await submitJobMessages(backend, newJob, 'A1');
 
-    await deliverLastCommand(backend, oldJob);
+    await deliverLastJobMessage(backend, oldJob);
     expect(backend.job('count', 'A1')).toMatchObject({
       ...uncounted,
       failure: { code: 'input-invalid' },
     });
     await endWait(backend, 'count', 'A1');
-    await deliverLastCommand(backend, newJob);
+    await deliverLastJobMessage(backend, newJob);
 
     expect(backend.job('count', 'A1')).toMatchObject({ status: 'succeeded' });
     expect(backend.telemetry.filter(({ kind }) => kind === 'job-message-deferred')).toMatchObject([
@@ -88,9 +88,9 @@ describe('the command of a job', () => {
   it('returns after a second if retryLater asks for no delay', async () => {
     const backend = createTestBackend();
     const job = countJob(async ({ retryLater }) => retryLater({ after: seconds(0) }));
-    await submitCommands(backend, job, 'A1');
+    await submitJobMessages(backend, job, 'A1');
 
-    await deliverLastCommand(backend, job);
+    await deliverLastJobMessage(backend, job);
 
     expect(backend.job('count', 'A1')).toMatchObject({
       ...uncounted,
@@ -103,7 +103,7 @@ describe('the command of a job', () => {
     async (set) => {
       const backend = createTestBackend();
       const job = countJob(completeWithInput);
-      const event = createSqsEvent(...(await submitCommands(backend, job, 'A1', 'A2')));
+      const event = createSqsEvent(...(await submitJobMessages(backend, job, 'A1', 'A2')));
       const key = jobRowKey(createJobId('count', 'A1'));
       await backend.store.commit([{ kind: 'update', table: 'jobs', key, when: [], set }]);
 

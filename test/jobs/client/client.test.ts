@@ -6,7 +6,7 @@ import { getDefinition, wrapRun } from '../../../lib/jobs/definition/job-definit
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { prepareSubmission } from '../../support/submissions.ts';
-import { advanceClock, deliverLastCommand } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage } from '../helpers.ts';
 
 const exportJob = defineJob({
   name: 'export',
@@ -25,12 +25,12 @@ const exportJob = defineJob({
 const input = { dataset: 'cars' };
 
 /** Runs the job that was queued last. */
-const runJob = (backend: TestBackend) => deliverLastCommand(backend, exportJob);
+const runJob = (backend: TestBackend) => deliverLastJobMessage(backend, exportJob);
 
 /** Starts a worker that claims the job and then hangs. */
 async function startHangingWorker(backend: TestBackend): Promise<void> {
   const hangingJob = wrapRun(getDefinition(exportJob), () => new Promise(() => {}));
-  void deliverLastCommand(backend, hangingJob);
+  void deliverLastJobMessage(backend, hangingJob);
   while (backend.job('export', 'a')['status'] !== 'running')
     await new Promise((resolve) => setImmediate(resolve));
 }

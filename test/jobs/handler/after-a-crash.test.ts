@@ -3,7 +3,7 @@ import { hours, minutes } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { completeWithInput, countJob, runRelay, runTimer } from '../../support/count-job.ts';
-import { advanceClock, deliverLastCommand } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage } from '../helpers.ts';
 import { LeasedJob, networks } from '../leased-job.ts';
 import { stepsJob, submitSteps } from '../steps/helpers.ts';
 
@@ -47,8 +47,8 @@ describe('a job whose worker has crashed', () => {
     await runTimer(backend);
     expect(container.row).toMatchObject({ status: 'running', crashes: 0 });
     // The first delivery finds the crash, and the second one is the retry.
-    await deliverLastCommand(backend, countJob(completeWithInput));
-    await deliverLastCommand(backend, countJob(completeWithInput));
+    await deliverLastJobMessage(backend, countJob(completeWithInput));
+    await deliverLastJobMessage(backend, countJob(completeWithInput));
 
     expect(container.row).toMatchObject({ status: 'succeeded', crashes: 1 });
     expect(container.row).not.toHaveProperty('renewsLease');

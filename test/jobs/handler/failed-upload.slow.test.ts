@@ -13,7 +13,7 @@ import { useFakeCredentials } from '../../aws/support/credentials.ts';
 import { mebibyte } from '../../aws/support/fixtures.ts';
 import { startServer, startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
-import { countJob, submitCommands } from '../../support/count-job.ts';
+import { countJob, submitJobMessages } from '../../support/count-job.ts';
 import { createRows, type FillStream, waysToFill } from '../../support/filled-streams.ts';
 
 useFakeCredentials();
@@ -68,7 +68,7 @@ describe.each<[string, FillStream]>(Object.entries(waysToFill))('an upload with 
       async (attempt) => ({ n: (await write(attempt, fill, createRows(40, mebibyte))).size }),
       { retry: { maxAttempts: 1 } },
     );
-    const commands = await submitCommands(backend, job, 'A1');
+    const commands = await submitJobMessages(backend, job, 'A1');
 
     const handler = createHandlerOn(job, { ...backend, bucket });
     await handler(createSqsEvent(...commands), createContext(backend));
@@ -91,7 +91,7 @@ it('survives an outage of S3 while it passes on a download of node:http', async 
     response.socket.once('close', () => closed.resolve());
     return { n: (await attempt.writeFile('rows.csv', response, csv)).size };
   });
-  const commands = await submitCommands(backend, job, 'A1');
+  const commands = await submitJobMessages(backend, job, 'A1');
 
   await createHandlerOn(job, backend)(createSqsEvent(...commands), createContext(backend));
   await closed.promise;

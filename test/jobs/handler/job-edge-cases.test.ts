@@ -23,9 +23,9 @@ import {
   completeWithInput,
   countJob,
   createUnreliableStore,
-  findCommand,
+  findJobMessage,
   runRelay,
-  submitCommands,
+  submitJobMessages,
 } from '../../support/count-job.ts';
 import { own } from '../../support/tables.ts';
 import { advanceClock, type CountJob, getFailedIds } from '../helpers.ts';
@@ -56,7 +56,7 @@ describe('a batch of commands', () => {
     const failedIds = await deliver(
       backend,
       job,
-      ...(await submitCommands(backend, job, 'A1', 'A2')),
+      ...(await submitJobMessages(backend, job, 'A1', 'A2')),
     );
 
     expect(failedIds).toEqual([]);
@@ -72,9 +72,9 @@ describe('a batch of commands', () => {
       if (attempt.key === 'A1') failedIds.push(await deliver(backend, job, ...records));
       return completeWithInput(attempt);
     });
-    records.push(...(await submitCommands(backend, job, 'A1', 'A2', 'B1')));
+    records.push(...(await submitJobMessages(backend, job, 'A1', 'A2', 'B1')));
 
-    await deliver(backend, job, findCommand(backend, 'A1'));
+    await deliver(backend, job, findJobMessage(backend, 'A1'));
 
     expect(failedIds).toEqual([['A1', 'A2']]);
     expect(backend.job('count', 'A2')).toMatchObject({ status: 'queued', generation: 0 });
@@ -95,7 +95,7 @@ describe('a batch of commands', () => {
     const failedIds = await deliver(
       backend,
       job,
-      ...(await submitCommands(backend, job, 'A1', 'B1', 'C1')),
+      ...(await submitJobMessages(backend, job, 'A1', 'B1', 'C1')),
     );
 
     expect(failedIds).toEqual(['A1']);
@@ -109,7 +109,7 @@ describe('a batch of commands', () => {
     const job = countJob(async () => {
       throw transient('busy', 'busy');
     });
-    const [record] = await submitCommands(backend, job, 'A1');
+    const [record] = await submitJobMessages(backend, job, 'A1');
     const attributes = { ...record?.attributes, ApproximateReceiveCount: '900' };
 
     const failedIds = await deliver(backend, job, { ...record, attributes } as SQSRecord);
@@ -137,7 +137,7 @@ describe('a lease', () => {
         },
         { timeout },
       );
-      const records = await submitCommands(backend, job, 'A1');
+      const records = await submitJobMessages(backend, job, 'A1');
 
       await createHandlerOn(job, backend)(
         createSqsEvent(...records),
@@ -152,7 +152,7 @@ describe('a lease', () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput, { timeout: seconds(10) });
 
-    await deliver(backend, job, ...(await submitCommands(backend, job, 'A1')));
+    await deliver(backend, job, ...(await submitJobMessages(backend, job, 'A1')));
 
     expect(backend.clock.next()).toBeUndefined();
   });
@@ -178,7 +178,7 @@ describe('a claim that gets no response', () => {
       isEnd(writes) ? 'arrives' : fate,
     );
     const job = countJob(async () => ({ n: 1 }));
-    const records = await submitCommands(backend, job, 'A1');
+    const records = await submitJobMessages(backend, job, 'A1');
 
     const delivery = deliver({ ...backend, store }, job, ...records);
 
@@ -196,7 +196,7 @@ describe('the end of an attempt', () => {
     const job = countJob(async (attempt) =>
       attempt.complete({ file: await attempt.writeFile('file', 'x', text), output: { n: 1 } }),
     );
-    const records = await submitCommands(backend, job, 'A1');
+    const records = await submitJobMessages(backend, job, 'A1');
 
     const first = await advanceUntilSettled(
       backend,
@@ -223,7 +223,7 @@ describe('the end of an attempt', () => {
       isEnd(writes) ? 'request-lost' : 'arrives',
     );
     const job = countJob(completeWithInput);
-    const records = await submitCommands(backend, job, 'A1');
+    const records = await submitJobMessages(backend, job, 'A1');
 
     const first = await advanceUntilSettled(
       backend,
@@ -232,7 +232,7 @@ describe('the end of an attempt', () => {
     advanceClock(backend, minutes(2));
     const second = await deliver(backend, job, ...records);
     await runRelay(backend);
-    const retry = await deliver(backend, job, findCommand(backend, 'A1'));
+    const retry = await deliver(backend, job, findJobMessage(backend, 'A1'));
 
     expect([first, second, retry]).toEqual([['A1'], [], []]);
     expect(backend.job('count', 'A1')).toMatchObject({
@@ -252,7 +252,7 @@ describe('the end of an attempt', () => {
     );
     const order = { put: own, item: { pk: 'order', sk: 'row' }, when: 'absent' } as const;
     const job = countJob(async ({ complete }) => complete({ writes: [order] }));
-    const records = await submitCommands(backend, job, 'A1');
+    const records = await submitJobMessages(backend, job, 'A1');
 
     const failedIds = await advanceUntilSettled(
       backend,
@@ -275,13 +275,13 @@ describe('the end of an attempt', () => {
       return completeWithInput(attempt);
     };
     const job = countJob(slow);
-    records.push(...(await submitCommands(backend, job, 'A1')));
+    records.push(...(await submitJobMessages(backend, job, 'A1')));
 
     const first = deliver({ ...backend, store }, job, ...records);
     await new Promise((resolve) => setImmediate(resolve));
     await createJobs(backend).retry(job, 'A1');
     await runRelay(backend);
-    const second = await deliver(backend, job, findCommand(backend, 'A1'));
+    const second = await deliver(backend, job, findJobMessage(backend, 'A1'));
     const failedIds = await advanceUntilSettled(backend, first);
 
     expect([failedIds, second]).toEqual([['A1'], []]);
@@ -321,7 +321,7 @@ describe('a progress note', () => {
 
     const failedIds = await advanceUntilSettled(
       backend,
-      deliver({ ...backend, store }, job, ...(await submitCommands(backend, job, 'A1'))),
+      deliver({ ...backend, store }, job, ...(await submitJobMessages(backend, job, 'A1'))),
     );
 
     expect(failedIds).toEqual([]);
@@ -336,7 +336,7 @@ describe('a job’s row', () => {
   it('has no time to live without a retention, because it holds the generation', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
-    const records = await submitCommands(backend, job, 'A1');
+    const records = await submitJobMessages(backend, job, 'A1');
     const before = backend.job('count', 'A1');
     await deliver(backend, job, ...records);
     await runRelay(backend);
@@ -348,7 +348,7 @@ describe('a job’s row', () => {
   it('gives its result to a caller who submits the same key again', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
-    await deliver(backend, job, ...(await submitCommands(backend, job, 'A1')));
+    await deliver(backend, job, ...(await submitJobMessages(backend, job, 'A1')));
 
     const again = await createJobs(backend).submit(job, {
       key: 'A1',

@@ -14,15 +14,15 @@ import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
-  findCommand,
+  findJobMessage,
   runRelay,
-  submitCommands,
+  submitJobMessages,
 } from '../../support/count-job.ts';
 import { own } from '../../support/tables.ts';
 import {
   advanceClock,
   type CountJob,
-  deliverLastCommand,
+  deliverLastJobMessage,
   endWait,
   getFailedIds,
 } from '../helpers.ts';
@@ -34,11 +34,11 @@ const order = { put: own, item: { ...orderKey, state: 'exported' }, when: 'absen
 
 /** Submits and runs job `A1`, and returns the ids of the messages that SQS would redeliver. */
 async function runJob(backend: TestBackend, job: CountJob, store: Store = backend.store) {
-  const [record] = await submitCommands(backend, job, 'A1');
+  const [record] = await submitJobMessages(backend, job, 'A1');
   const handler = createHandlerOn(job, { ...backend, store });
   const response = await advanceUntilSettled(
     backend,
-    handler(createSqsEvent(record ?? findCommand(backend, 'A1')), createContext(backend)),
+    handler(createSqsEvent(record ?? findJobMessage(backend, 'A1')), createContext(backend)),
   );
   return getFailedIds(response);
 }
@@ -195,7 +195,7 @@ describe('a command', () => {
   it('works on a standard queue too', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
-    const records = (await submitCommands(backend, job, 'A1', 'A2')).map((record) => ({
+    const records = (await submitJobMessages(backend, job, 'A1', 'A2')).map((record) => ({
       ...record,
       eventSourceARN: 'arn:aws:sqs:eu-west-1:000000000000:queue',
     }));
@@ -212,7 +212,7 @@ describe('a command', () => {
 
   it('counts a failure if the input’s schema throws in the worker after maxUnavailable', async () => {
     const backend = createTestBackend();
-    await submitCommands(backend, countJob(completeWithInput), 'A1');
+    await submitJobMessages(backend, countJob(completeWithInput), 'A1');
     const validate = () => {
       throw new TypeError('the schema is broken');
     };
@@ -223,10 +223,10 @@ describe('a command', () => {
       run: async () => {},
     });
 
-    await deliverLastCommand(backend, broken);
+    await deliverLastJobMessage(backend, broken);
     const between = backend.job('count', 'A1');
     await endWait(backend, 'count', 'A1');
-    await deliverLastCommand(backend, broken);
+    await deliverLastJobMessage(backend, broken);
 
     expect(between).toMatchObject({ status: 'waiting', reason: 'retry', failures: 1 });
     expect(backend.job('count', 'A1')).toMatchObject({
@@ -272,9 +272,9 @@ describe('a lease', () => {
       timeout: minutes(15),
       run: async () => backend.job('count', 'A1')['leaseUntil'] as number,
     });
-    await submitCommands(backend, job as never, 'A1');
+    await submitJobMessages(backend, job as never, 'A1');
 
-    await createHandlerOn(job, backend)(createSqsEvent(findCommand(backend, 'A1')), {} as never);
+    await createHandlerOn(job, backend)(createSqsEvent(findJobMessage(backend, 'A1')), {} as never);
 
     const view = await createJobs(backend).get(job, 'A1');
     expect(view).toMatchObject({ output: backend.clock.now() + minutes(15) + seconds(1 + 7) });

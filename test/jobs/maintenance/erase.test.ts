@@ -9,7 +9,7 @@ import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { advanceUntilSettled, createUnreliableStore, runRelay } from '../../support/count-job.ts';
-import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage, listKeys } from '../helpers.ts';
 
 const padding = 'a person’s '.repeat(2_000);
 
@@ -33,7 +33,7 @@ async function runToEnd(end = 'succeeds'): Promise<TestBackend> {
   const backend = createTestBackend();
   await createJobs(backend).submit(twoFileJob, { key: 'a', input: { end, padding } });
 
-  await deliverLastCommand(backend, twoFileJob);
+  await deliverLastJobMessage(backend, twoFileJob);
   await runRelay(backend);
   return backend;
 }
@@ -131,7 +131,7 @@ describe('erasing a job', () => {
     const backend = await runToEnd();
     await eraseJob(backend, id, options);
 
-    const response = await deliverLastCommand(backend, twoFileJob);
+    const response = await deliverLastJobMessage(backend, twoFileJob);
 
     expect(response).toEqual({ batchItemFailures: [] });
     expect(await listKeys(backend.bucket, '')).toEqual([]);
@@ -196,7 +196,7 @@ describe('erasing a job', () => {
   it('is refused until its event is published', async () => {
     const backend = createTestBackend();
     await createJobs(backend).submit(twoFileJob, { key: 'a', input: { end: '', padding: '' } });
-    await deliverLastCommand(backend, twoFileJob);
+    await deliverLastJobMessage(backend, twoFileJob);
 
     await expect(eraseJob(backend, id, options)).rejects.toMatchObject({
       code: 'events-unpublished',

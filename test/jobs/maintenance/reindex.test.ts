@@ -33,7 +33,7 @@ const scan = ({ backend }: LocalEnvironment) => collect(backend.store.scan('jobs
 const edit = ({ backend }: LocalEnvironment, key: Key, change: RowChange) =>
   backend.store.commit([{ table: 'jobs', key, when: [], ...change }]);
 
-async function deleteLineRows(local: LocalEnvironment, sortKey = /./): Promise<void> {
+async function deleteSemaphoreRows(local: LocalEnvironment, sortKey = /./): Promise<void> {
   for (const { pk, sk } of await scan(local))
     if (/^(group|limit)#/.test(String(pk)) && sortKey.test(String(sk)))
       await edit(local, { pk: String(pk), sk: String(sk) }, { kind: 'delete' });
@@ -71,7 +71,7 @@ describe('reindex after a change of the retention', () => {
 
     const ttl = Number(before['ttl']) + (count - 10) * 86_400;
     expect(local.row('jobs', keyOf('note', 'a'))).toEqual({ ...before, ttl });
-    expect(report).toEqual({ jobs: 1, updatedJobs: 1, repairedLines: 0, problems: [] });
+    expect(report).toEqual({ jobs: 1, updatedJobs: 1, repairedGroupsAndLimits: 0, problems: [] });
   });
 
   it('keeps a job for good if the retention was removed', async () => {
@@ -113,7 +113,7 @@ describe('reindex after a restore', () => {
 
     const report = await reindexJobs(local.backend);
 
-    expect(report).toEqual({ jobs: 3, updatedJobs: 0, repairedLines: 0, problems: [] });
+    expect(report).toEqual({ jobs: 3, updatedJobs: 0, repairedGroupsAndLimits: 0, problems: [] });
     expect(await scan(local)).toEqual(before);
   });
 
@@ -122,9 +122,12 @@ describe('reindex after a restore', () => {
     async (sortKey) => {
       await using local = await startLocal({ jobs: [payout] });
       await submitPayouts(local, 'a', 'b', 'c');
-      await deleteLineRows(local, sortKey);
+      await deleteSemaphoreRows(local, sortKey);
 
-      expect(await reindexJobs(local.backend)).toMatchObject({ repairedLines: 1, problems: [] });
+      expect(await reindexJobs(local.backend)).toMatchObject({
+        repairedGroupsAndLimits: 1,
+        problems: [],
+      });
 
       expect(await readStates(local, 'a', 'b', 'c')).toEqual(['notification', 'group', 'group']);
       await finish(local, 'a');
@@ -148,7 +151,7 @@ describe('reindex after a restore', () => {
       await local.jobs.submit(call, { key, input: null });
       await local.clock.advance(seconds(5));
     }
-    await deleteLineRows(local, /^(slot|waiting)/);
+    await deleteSemaphoreRows(local, /^(slot|waiting)/);
 
     await reindexJobs(local.backend);
     await local.clock.advance(seconds(5));
@@ -213,7 +216,7 @@ describe('reindex after a restore', () => {
   it('reports two jobs that both have the turn, and a malformed row', async () => {
     await using local = await startLocal({ jobs: [payout] });
     await submitPayouts(local, 'a');
-    await deleteLineRows(local);
+    await deleteSemaphoreRows(local);
     await submitPayouts(local, 'b', 'c');
     await edit(local, keyOf('payout', 'c'), { kind: 'update', set: { events: null } });
 
@@ -229,12 +232,12 @@ describe('reindex after a restore', () => {
   it('only counts in a dry run', async () => {
     await using local = await startLocal({ jobs: [payout] });
     await submitPayouts(local, 'a', 'b');
-    await deleteLineRows(local);
+    await deleteSemaphoreRows(local);
     const before = await scan(local);
 
     const report = await reindexJobs(local.backend, { dryRun: true });
 
-    expect(report).toEqual({ jobs: 2, updatedJobs: 0, repairedLines: 1, problems: [] });
+    expect(report).toEqual({ jobs: 2, updatedJobs: 0, repairedGroupsAndLimits: 1, problems: [] });
     expect(await scan(local)).toEqual(before);
   });
 });

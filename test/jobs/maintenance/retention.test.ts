@@ -29,7 +29,7 @@ import { createContext, createTestBackend } from '../../support/backend.ts';
 import { advanceUntilSettled, runRelay } from '../../support/count-job.ts';
 import { getFile } from '../../support/job-file.ts';
 import { prepareSubmission } from '../../support/submissions.ts';
-import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage, listKeys } from '../helpers.ts';
 
 const defineReport = (settings: Partial<JobSettings<string, string, string, undefined>> = {}) =>
   defineJob({
@@ -197,7 +197,7 @@ async function createExpiredJob(input: string) {
   const jobs = createJobs(backend);
   const readRow = () => backend.job('report', 'a') as unknown as JobRow;
   await jobs.submit(report, { key: 'a', input });
-  await advanceUntilSettled(backend, deliverLastCommand(backend, report));
+  await advanceUntilSettled(backend, deliverLastJobMessage(backend, report));
   await runRelay(backend);
   advanceClock(backend, days(3));
   await backend.store.commit([buildExpiryWrite(readRow(), backend.clock.now())]);
@@ -268,7 +268,7 @@ describe('an expired job', () => {
     expect(await sweep()).toMatchObject({ expired: 1 });
 
     await backend.store.commit(writes);
-    await deliverLastCommand(backend, report);
+    await deliverLastJobMessage(backend, report);
 
     expect(await jobs.get(report, 'a')).toMatchObject({ status: 'succeeded' });
   });
@@ -297,7 +297,7 @@ describe('an expired job', () => {
         const outdatedRow = await read(...args);
         await sweep();
         await jobs.submit(report, { key: 'a', input });
-        await deliverLastCommand(backend, report);
+        await deliverLastJobMessage(backend, report);
         return outdatedRow;
       });
 
@@ -330,7 +330,7 @@ describe('an expired job', () => {
     const { backend, sweep } = await createExpiredJob('works');
     await sweep();
 
-    expect(await deliverLastCommand(backend, report)).toEqual({ batchItemFailures: [] });
+    expect(await deliverLastJobMessage(backend, report)).toEqual({ batchItemFailures: [] });
     expect(backend.store.rawRows('jobs')).toEqual([]);
     expect(backend.kinds()).toContain('job-message-ignored');
   });
@@ -348,7 +348,7 @@ it.each([
 ])('deletes nothing because of %s', async (_, rowId, damage) => {
   const backend = createBackend();
   await createJobs(backend).submit(report, { key: 'a', input: largeInput });
-  await deliverLastCommand(backend, report);
+  await deliverLastJobMessage(backend, report);
   const key = jobRowKey(rowId);
   const fields = {
     ...backend.storedJob('report', 'a'),

@@ -5,7 +5,7 @@ import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
-import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage, listKeys } from '../helpers.ts';
 
 const video = defineJob({
   name: 'video',
@@ -21,7 +21,7 @@ async function leaveOrphans(...counts: readonly number[]): Promise<TestBackend> 
   const backend = createTestBackend();
   for (const [i, input] of counts.entries()) {
     await createJobs(backend).submit(video, { key: `v${i}`, input });
-    await deliverLastCommand(backend, video);
+    await deliverLastJobMessage(backend, video);
   }
   await runRelay(backend);
   advanceClock(backend, hours(1));

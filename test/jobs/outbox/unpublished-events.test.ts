@@ -3,7 +3,7 @@ import { createJobs, days, minutes, permanent } from '../../../lib/index.ts';
 import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
-import { countJob, findCommand } from '../../support/count-job.ts';
+import { countJob, findJobMessage } from '../../support/count-job.ts';
 import {
   advanceTime,
   loseStreamRecords,
@@ -49,7 +49,7 @@ describe('an event that its target rejects', () => {
     for (let i = 0; i < 3; i++) {
       await createJobs(backend).retry(failing, 'a');
       await runRelay(backend);
-      const event = createSqsEvent(findCommand(backend, 'a'));
+      const event = createSqsEvent(findJobMessage(backend, 'a'));
       await createHandlerOn(failing, backend)(event, createContext(backend));
     }
 

@@ -7,7 +7,7 @@ import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createContext, createTestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
 import { getFile } from '../../support/job-file.ts';
-import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage, listKeys } from '../helpers.ts';
 
 const report = defineJob({
   name: 'report',
@@ -48,7 +48,7 @@ describe('a job whose packed fields were edited', () => {
     ],
   ])('keeps its files if it has %s, and names the field', async (_, field, damage) => {
     const { backend, jobs, edit, sweep } = await submitReport();
-    await deliverLastCommand(backend, report);
+    await deliverLastJobMessage(backend, report);
     await runRelay(backend);
     await edit(damage(backend.job('report', 'a')));
 
@@ -58,7 +58,7 @@ describe('a job whose packed fields were edited', () => {
 
   it('keeps its files if it has another incarnation', async () => {
     const { backend, edit, sweep } = await submitReport();
-    await deliverLastCommand(backend, report);
+    await deliverLastJobMessage(backend, report);
     await runRelay(backend);
     await edit({ incarnation: '7'.repeat(26) });
 
@@ -69,7 +69,7 @@ describe('a job whose packed fields were edited', () => {
 
   it('ignores a stored result key or event id, and derives both itself', async () => {
     const { backend, edit, sweep } = await submitReport();
-    await deliverLastCommand(backend, report);
+    await deliverLastJobMessage(backend, report);
     await runRelay(backend);
     const before = backend.job('report', 'a');
     const { result, events } = backend.storedJob('report', 'a');
@@ -88,15 +88,15 @@ describe('a job whose packed fields were edited', () => {
     await runRelay(backend);
     await edit({ events: [{ type: 'report.failed', sequence: 1 }] });
 
-    await deliverLastCommand(backend, report);
+    await deliverLastJobMessage(backend, report);
     expect(backend.sent.pop()?.target).toBe('dead-letters');
     expect(await listKeys(backend.bucket)).toEqual([]);
 
     await edit({ events: [] });
     advanceClock(backend, days(1));
     // The first delivery had claimed the job, so this one finds a crash, and the next one is the retry.
-    await deliverLastCommand(backend, report);
-    await deliverLastCommand(backend, report);
+    await deliverLastJobMessage(backend, report);
+    await deliverLastJobMessage(backend, report);
     expect(await getFile(jobs, report, 'a')).toBeDefined();
   });
 });

@@ -10,7 +10,7 @@ import { checkRequest } from '../../../lib/jobs/submit/job-request.ts';
 import { createDraft, submitJob } from '../../../lib/jobs/submit/submit.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
-import { advanceClock, deliverLastCommand } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage } from '../helpers.ts';
 
 const uuid = '0b9e6c1e-7a53-4c58-9d0a-3f6f1c2b8e47';
 const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
@@ -48,7 +48,7 @@ async function measureRow({ hasFile, isTraced }: Features, inputBytes: number) {
   const trace = isTraced ? { trace: traceparent } : undefined;
   const draft = await createDraft(backend, request, { trace });
   await submitJob(createEngine(backend), draft);
-  await deliverLastCommand(backend, sendInvoice);
+  await deliverLastJobMessage(backend, sendInvoice);
   await runRelay(backend);
   expect(backend.job(sendInvoice.name, uuid)).toMatchObject({ status: 'succeeded' });
   return sizes;

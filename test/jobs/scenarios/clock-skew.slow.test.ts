@@ -5,7 +5,7 @@ import {
   createLargeInput,
   finalEventTypes,
   fullPathJob,
-  type PathEnding,
+  type PathOutcome,
 } from '../../support/full-path-job.ts';
 import { getFile } from '../../support/job-file.ts';
 import { listKeys } from '../helpers.ts';
@@ -15,7 +15,7 @@ describe.each([
   ['an hour behind', -hours(1)],
   ['ten seconds ahead of', 10_000],
 ])('workers whose clocks are %s the others’', (_, skew) => {
-  it.each<[PathEnding, readonly number[]]>([
+  it.each<[PathOutcome, readonly number[]]>([
     ['complete', [skew, 0]],
     ['complete', [0, skew]],
     ['retry-later', [skew, 0]],

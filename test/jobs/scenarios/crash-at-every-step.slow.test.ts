@@ -5,12 +5,12 @@ import {
   createLargeInput,
   finalEventTypes,
   groupedFullPathJob,
-  type PathEnding,
+  type PathOutcome,
 } from '../../support/full-path-job.ts';
 import { getFile } from '../../support/job-file.ts';
 
 /** Runs three jobs of one group with a fault. */
-async function runScenario(ending: PathEnding, fault: (local: LocalEnvironment) => void) {
+async function runScenario(ending: PathOutcome, fault: (local: LocalEnvironment) => void) {
   await using local = await startLocal({ jobs: [groupedFullPathJob] });
   fault(local);
   const keys = ['a', 'b', 'c'];
@@ -42,7 +42,7 @@ async function runScenario(ending: PathEnding, fault: (local: LocalEnvironment) 
 /** Checks that each job ended once, that the ends were published in order, and that no orphan is left. */
 function check(
   outcome: Awaited<ReturnType<typeof runScenario>>,
-  ending: PathEnding,
+  ending: PathOutcome,
   label: string,
 ): void {
   const end = ending === 'fail' ? 'failed' : 'succeeded';
@@ -58,7 +58,7 @@ function check(
   expect(outcome.orphans, label).toEqual([]);
 }
 
-describe.each<[string, PathEnding]>([
+describe.each<[string, PathOutcome]>([
   ['job-walk', 'complete'],
   ['job-walk', 'fail'],
   ['job-walk', 'retry-later'],
@@ -81,7 +81,7 @@ describe.each<[string, PathEnding]>([
   });
 });
 
-describe.each<[FaultPoint, PathEnding]>([
+describe.each<[FaultPoint, PathOutcome]>([
   ['claim', 'complete'],
   ['write', 'complete'],
   ['complete', 'complete'],

@@ -5,12 +5,12 @@ import {
   createLargeInput,
   finalEventTypes,
   fullPathJob,
-  type PathEnding,
+  type PathOutcome,
 } from '../../support/full-path-job.ts';
 import { getFile } from '../../support/job-file.ts';
 
 /** Freezes a function's first worker at a step, and thaws it after the job has ended. */
-async function runScenario(ending: PathEnding, functionName: string, step: number) {
+async function runScenario(ending: PathOutcome, functionName: string, step: number) {
   await using local = await startLocal({ jobs: [fullPathJob] });
   const frozen = local.faults.freeze({ step, functionName, worker: 1 });
   await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput(ending) });
@@ -34,7 +34,7 @@ async function runScenario(ending: PathEnding, functionName: string, step: numbe
   };
 }
 
-describe.each<PathEnding>(['complete', 'fail', 'retry-later'])(
+describe.each<PathOutcome>(['complete', 'fail', 'retry-later'])(
   'a worker that freezes at each of its steps in turn (%s)',
   (ending) => {
     it('changes nothing and publishes nothing once its job was retried', async () => {

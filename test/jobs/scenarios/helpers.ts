@@ -33,9 +33,9 @@ export function startMetered(settings: LocalSettings<never, 'manual'>, hooks?: S
       meter.writeUnits += countWriteUnits(before[index], row, writes.length > 1);
     return committing;
   };
-  const listLineRows = () =>
+  const listSemaphoreRows = () =>
     store.rawRows(tables.jobs).filter(({ sk }) => /^(slot|waiting)#/.test(String(sk)));
-  return Object.assign(startEnvironment<never>(parts), { meter, parts, listLineRows });
+  return Object.assign(startEnvironment<never>(parts), { meter, parts, listSemaphoreRows });
 }
 
 /**

@@ -17,9 +17,9 @@ async function submitTwoJobs() {
   const backend = createTestBackend();
   for (const key of ['a', 'b'])
     await createJobs(backend).submit(grouped, { key, input: { secret: 'a person’s input' } });
-  const lineRows = backend.store.rawRows('jobs').filter((row) => !isJobRow(row));
-  expect(lineRows).toHaveLength(3);
-  return { backend, lineRows };
+  const semaphoreRows = backend.store.rawRows('jobs').filter((row) => !isJobRow(row));
+  expect(semaphoreRows).toHaveLength(3);
+  return { backend, semaphoreRows };
 }
 
 describe('the rows of a group’s line', () => {
@@ -32,8 +32,8 @@ describe('the rows of a group’s line', () => {
   });
 
   it('hold no input', async () => {
-    const { lineRows } = await submitTwoJobs();
+    const { semaphoreRows } = await submitTwoJobs();
 
-    expect(JSON.stringify(lineRows)).not.toContain('person');
+    expect(JSON.stringify(semaphoreRows)).not.toContain('person');
   });
 });

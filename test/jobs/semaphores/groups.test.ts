@@ -29,7 +29,7 @@ describe('the jobs of a group', () => {
       await local.runUntilIdle();
 
       expect(ended).toEqual(range(6));
-      expect(local.listLineRows()).toEqual([]);
+      expect(local.listSemaphoreRows()).toEqual([]);
     },
   );
 
@@ -96,7 +96,7 @@ describe('the jobs of a group', () => {
     await local.runUntilIdle();
 
     expect(ended).toEqual([1, 3]);
-    expect(local.listLineRows()).toEqual([]);
+    expect(local.listSemaphoreRows()).toEqual([]);
   });
 
   it('go on when a holder whose kind was removed from a shared queue is cancelled', async () => {
@@ -150,7 +150,7 @@ describe('the jobs of a group', () => {
 
     expect(ended).toEqual(order);
     expect(local.telemetry('wait-repaired')).toMatchObject([{ reason }]);
-    expect(local.listLineRows()).toEqual([]);
+    expect(local.listSemaphoreRows()).toEqual([]);
   });
 
   it('go on, with a report, after an entry was deleted by hand', async () => {
@@ -161,7 +161,7 @@ describe('the jobs of a group', () => {
     await submitEach(local, payout, 'ada', range(3));
     await local.runUntilIdle();
 
-    const { pk, sk } = local.listLineRows().find((row) => 'job' in row) ?? {};
+    const { pk, sk } = local.listSemaphoreRows().find((row) => 'job' in row) ?? {};
     const key = { pk: String(pk), sk: String(sk) };
     await local.backend.store.commit([{ table: tables.jobs, key, when: [], kind: 'delete' }]);
     await local.clock.advance(hours(4));

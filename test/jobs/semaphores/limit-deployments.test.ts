@@ -19,7 +19,7 @@ import {
 import {
   byCustomer,
   describeJob,
-  findLineRows,
+  findSemaphoreRows,
   range,
   request,
   submitEach,
@@ -92,7 +92,7 @@ describe('a deployment that changes a rate', () => {
 
     expect(local.telemetry('job-succeeded')).toHaveLength(5);
     expect(countMostStarts(local, seconds(1))).toBe(4);
-    expect(await findLineRows(local)).toEqual([]);
+    expect(await findSemaphoreRows(local)).toEqual([]);
   });
 });
 
@@ -144,7 +144,7 @@ describe('a deployment that adds a limit', () => {
 
       expect(seen).toEqual({ running: 0, most: 2, ended: 100 });
       expect(local.telemetry('attempt-failed')).toEqual([]);
-      expect(await findLineRows(local)).toEqual([]);
+      expect(await findSemaphoreRows(local)).toEqual([]);
     },
   );
 

@@ -10,7 +10,7 @@ import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';
 import { advanceUntilSettled } from '../../support/count-job.ts';
 import { own } from '../../support/tables.ts';
-import { advanceClock, deliverLastCommand, endWait, getFailedIds } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage, endWait, getFailedIds } from '../helpers.ts';
 
 const notifications = { vote: v.string(), other: v.string() };
 
@@ -51,7 +51,7 @@ export async function submitSteps(code: Code, settings?: Settings, backend = cre
     /** Lets a retry delay pass, delivers the newest command, and returns the job afterwards. */
     async deliver(deployed = job) {
       if (row().reason === 'retry') await endWait(backend, 'steps', 'a');
-      const response = await advanceUntilSettled(backend, deliverLastCommand(backend, deployed));
+      const response = await advanceUntilSettled(backend, deliverLastJobMessage(backend, deployed));
       return { ...(await jobs.get(job, 'a')), isAcknowledged: getFailedIds(response).length === 0 };
     },
     async wakeAfter(duration: Duration) {

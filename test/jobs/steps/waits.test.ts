@@ -3,7 +3,7 @@ import { createJobs, hours, permanent, seconds } from '../../../lib/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
 import { testTime } from '../../support/job-rows.ts';
-import { advanceClock, deliverLastCommand } from '../helpers.ts';
+import { advanceClock, deliverLastJobMessage } from '../helpers.ts';
 import { type Code, interceptWrite, stepsJob, submitSteps } from './helpers.ts';
 
 const timeout = hours(1);
@@ -185,7 +185,7 @@ describe('startAt', () => {
     expect(backend.sent).toMatchObject([{ target: 'wake-ups' }]);
 
     await jobs.retry(job, 'a');
-    await deliverLastCommand(backend, job);
+    await deliverLastJobMessage(backend, job);
     expect(await jobs.get(job, 'a')).toMatchObject({ output: 2 });
   });
 

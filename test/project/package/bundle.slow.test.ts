@@ -188,7 +188,7 @@ describe('the bundle', () => {
         'queues/consumers',
         'jobs',
         'jobs/engine',
-        'jobs/lines',
+        'jobs/semaphores',
         'jobs/attempt',
         'jobs/outbox',
         'jobs/handler',
@@ -209,7 +209,7 @@ describe('the bundle', () => {
       "export { defineQueue } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
     );
 
-    expect(rowFiles).toEqual(['entry-keys']);
+    expect(rowFiles).toEqual(['waiter-keys']);
   });
 
   it.each([

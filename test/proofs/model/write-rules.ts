@@ -75,7 +75,7 @@ const rules: Readonly<Record<string, (write: CommittedWrite) => boolean>> = {
     !hasEnded(write.before) ||
     isOperatorRetry(write) ||
     isOperatorCancel(write) ||
-    isMark(write) ||
+    marksReconciled(write) ||
     isKeptNotification(write),
 
   'failures and crashes are counted correctly': (write) =>
@@ -91,7 +91,7 @@ function isOperatorCancel(write: CommittedWrite): boolean {
   return write.writer.kind === 'operator' && isCancelOfFailure(write);
 }
 
-function isMark({ before, after, writer }: CommittedWrite): boolean {
+function marksReconciled({ before, after, writer }: CommittedWrite): boolean {
   return (writer.kind === 'relay' || writer.kind === 'sweeper') && after.version === before.version;
 }
 

@@ -6,7 +6,7 @@ import { build, type Plugin } from 'esbuild';
 import { describe, expect, it } from 'vitest';
 import { type Mutant, mutants } from './mutants.ts';
 
-const testFiles = ['lines', 'follow-up', 'children'];
+const testFiles = ['semaphores', 'reconcile', 'children'];
 
 /** Bundles the tests of the races with a changed copy of `lib/`, and returns them by their names. */
 async function loadRaces(edits: Mutant['edits']) {

@@ -5,8 +5,8 @@ import { type Backend, createJobs, type JobView, minutes, permanent } from '../.
 import { historyKey } from '../../../lib/jobs/engine/history.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
-import { followUpJob, readCommandRecord } from '../../aws/support/command-record.ts';
 import { context } from '../../aws/support/fixtures.ts';
+import { readJobMessageRecord, reconcileStoredJob } from '../../aws/support/job-message-record.ts';
 import { createTestResources } from '../../aws/support/resources.ts';
 import { createSqsEvent } from '../../support/backend.ts';
 import { deploymentEnv, runCli } from '../../support/cli.ts';
@@ -45,7 +45,7 @@ export async function createFailedJob(backend: Backend, key: string): Promise<Jo
 /** Submits an order, which is charged and then waits for its approval. */
 export async function createWaitingJob(backend: Backend, key: string): Promise<JobId> {
   const result = await createJobs(backend).submit(order, { key, input: { id: key, total: 1 } });
-  const event = createSqsEvent(await readCommandRecord(backend, result));
+  const event = createSqsEvent(await readJobMessageRecord(backend, result));
   await createHandlerOn(order, backend)(event, context);
   return result.id;
 }
@@ -73,7 +73,7 @@ export async function createJobWithStaleWorker(backend: Backend, key: string): P
   });
   await once(steps, 'frozen');
   await runAttempt(backend, job, writeNumber);
-  await followUpJob(backend, job.id);
+  await reconcileStoredJob(backend, job.id);
   await runAttempt(backend, job, writeNumber);
   steps.emit('thaw');
   await staleAttempt;
@@ -96,7 +96,7 @@ async function submit(backend: Backend, key: string, n = 1) {
 }
 
 async function runAttempt(backend: Backend, job: JobView<unknown>, run: CountRun): Promise<JobId> {
-  const event = createSqsEvent(await readCommandRecord(backend, job));
+  const event = createSqsEvent(await readJobMessageRecord(backend, job));
   await createHandlerOn(countJob(run), backend)(event, context);
   return job.id;
 }

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { createJobs } from '../../../lib/index.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { describeErasure } from '../../../lib/tools/cli/jobs/erase.ts';
-import { followUpJob } from '../../aws/support/command-record.ts';
 import { createStack } from '../../aws/support/deployment.ts';
+import { reconcileStoredJob } from '../../aws/support/job-message-record.ts';
 import { emulatorEndpoint, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';
 import {
   createCliDeployment,
@@ -97,7 +97,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
   ])(
     '%s --dry-run says what would happen, and changes nothing',
     async (action, createJob, preview) => {
-      const id = await followUpJob(backend, await createJob(backend, `dry-${action}`));
+      const id = await reconcileStoredJob(backend, await createJob(backend, `dry-${action}`));
       const before = await readJobRow(backend, id);
 
       const { stdout, code } = await lanekeeper(
@@ -164,7 +164,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'running', generation: 1 });
 
     expect((await lanekeeper('jobs', 'retry', id, '--force')).code).toBe(0);
-    await followUpJob(backend, id);
+    await reconcileStoredJob(backend, id);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'queued', generation: 2 });
   });
 
@@ -185,7 +185,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
 
   it('erases a job that has ended, and deletes leftovers when it runs again', async () => {
     const id = await createJobWithStaleWorker(backend, 'erase');
-    await followUpJob(backend, id);
+    await reconcileStoredJob(backend, id);
     const incarnation = (await readJobRow(backend, id))?.['incarnation'];
 
     const first = await lanekeeper('jobs', 'erase', id, '--reason', 'request 7');

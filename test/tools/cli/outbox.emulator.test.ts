@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { JobId } from '../../../lib/core/ids.ts';
 import { createJobs, defineJob } from '../../../lib/index.ts';
-import { followUpJob } from '../../aws/support/command-record.ts';
+import { reconcileStoredJob } from '../../aws/support/job-message-record.ts';
 import { deploymentEnv, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';
 import {
   createCliDeployment,
@@ -17,7 +17,8 @@ const { backend, settings, lanekeeper } = await createCliDeployment();
 async function createBacklog() {
   const deployment = await createCliDeployment();
   const { backend } = deployment;
-  const reject = (id: JobId) => followUpJob(backend, id, { kind: 'refused', reason: 'too large' });
+  const reject = (id: JobId) =>
+    reconcileStoredJob(backend, id, { kind: 'refused', reason: 'too large' });
   const older = await reject(await createFailedJob(backend, 'older'));
   await reject(await createSucceededJob(backend, 'newer'));
   const list = async (...flags: string[]) =>
@@ -27,7 +28,7 @@ async function createBacklog() {
 
 describe('lanekeeper outbox list', () => {
   it('leaves out the events that were published, or that the relay is about to publish', async () => {
-    await followUpJob(backend, await createSucceededJob(backend, 'published'));
+    await reconcileStoredJob(backend, await createSucceededJob(backend, 'published'));
     await createSucceededJob(backend, 'pending');
 
     const { code, stdout } = await lanekeeper('outbox', 'list');
@@ -118,12 +119,12 @@ describe('lanekeeper outbox drop', () => {
     const first = await jobs.submit(job, { key: 'first', input: null });
     const second = await jobs.submit(job, { key: 'second', input: null });
     await jobs.cancel(job, 'first');
-    await followUpJob(backend, first.id, { kind: 'refused', reason: 'too large' });
+    await reconcileStoredJob(backend, first.id, { kind: 'refused', reason: 'too large' });
 
     const { stdout } = await lanekeeper('jobs', 'show', second.id);
     const [, command = ''] = /"lanekeeper (outbox drop count first)/.exec(stdout) ?? [];
     expect(await lanekeeper(...command.split(' '))).toMatchObject({ code: 0 });
-    await followUpJob(backend, first.id, { kind: 'refused', reason: 'too large' });
+    await reconcileStoredJob(backend, first.id, { kind: 'refused', reason: 'too large' });
 
     expect(stdout).toMatch(/^It waits in the group G, behind count first.* "too large"/);
     expect(await jobs.get(job, 'second')).toMatchObject({ status: 'queued' });
@@ -132,8 +133,8 @@ describe('lanekeeper outbox drop', () => {
 
 describe('lanekeeper outbox replay', () => {
   it('publishes the events of a group or a job again, and only counts them in a dry run', async () => {
-    const group = await followUpJob(backend, await createSucceededJob(backend, 'one'));
-    await followUpJob(backend, await createSucceededJob(backend, 'two'));
+    const group = await reconcileStoredJob(backend, await createSucceededJob(backend, 'one'));
+    await reconcileStoredJob(backend, await createSucceededJob(backend, 'two'));
 
     const dryRun = await lanekeeper('outbox', 'replay', '--group', group, '--dry-run');
     const byJob = await lanekeeper(
@@ -157,7 +158,7 @@ describe('lanekeeper outbox replay', () => {
   });
 
   it('refuses a name in --for that is no consumer of the deployment', async () => {
-    await followUpJob(backend, await createSucceededJob(backend, 'three'));
+    await reconcileStoredJob(backend, await createSucceededJob(backend, 'three'));
     const targets = { ...settings.targets, 'consumer-mail': 'https://sqs.example/1/mail.fifo' };
     const env = deploymentEnv({ ...settings, targets });
     const replayFor = (names: string) =>

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { followUpJob } from '../../aws/support/command-record.ts';
+import { reconcileStoredJob } from '../../aws/support/job-message-record.ts';
 import { deploymentEnv, runCli } from '../../support/cli.ts';
 import { createCliDeployment, createSucceededJob, readJobRow } from './deployment.ts';
 
 const { backend, settings, lanekeeper } = await createCliDeployment();
 
 it('reindex gives ended jobs the deployed retention, unless it is a dry run', async () => {
-  const id = await followUpJob(backend, await createSucceededJob(backend, 'old'));
+  const id = await reconcileStoredJob(backend, await createSucceededJob(backend, 'old'));
 
   const dryRun = await lanekeeper('reindex', '--dry-run');
   const before = await readJobRow(backend, id);

@@ -9,8 +9,8 @@ import { checkLatestAction } from '../../../lib/tools/doctor/check-alarms.ts';
 import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
   createAlarmTopic,
-  createCommandQueue,
   createDeployment,
+  createJobQueue,
   createMapping,
   queueMappingSettings,
 } from '../../aws/support/deployment.ts';
@@ -132,7 +132,7 @@ describe('the doctor’s check of the account’s concurrency', () => {
   it('warns if the queues may take all of it', async () => {
     const limit = (MaximumConcurrency: number) => ({ ScalingConfig: { MaximumConcurrency } });
     const check = async (concurrency: number) =>
-      listFindings(await addReader('orders', await createCommandQueue(), limit(concurrency)));
+      listFindings(await addReader('orders', await createJobQueue(), limit(concurrency)));
 
     expect(await check(50)).toEqual([]);
     expect(await check(1_000)).toMatchObject([
@@ -148,7 +148,7 @@ describe('the doctor’s check of the account’s concurrency', () => {
 describe('the doctor’s check of the size of messages', () => {
   it('reports a queue and a dead-letter queue that accept 256 KiB, each with its command', async () => {
     const Attributes = { MaximumMessageSize: '262144' };
-    const url = await createCommandQueue(Attributes);
+    const url = await createJobQueue(Attributes);
     const deadLetterArn = findDeadLetterArn(await readQueueAttributes(sqs, url)) ?? '';
     const QueueUrl = await resolveQueueUrl(sqs, deadLetterArn);
     await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes }));

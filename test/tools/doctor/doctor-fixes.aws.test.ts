@@ -10,9 +10,9 @@ import { days } from '../../../lib/core/time.ts';
 import { tryParseJson } from '../../../lib/core/values/json.ts';
 import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
-  createCommandQueue,
   createDeployment,
   createFunction,
+  createJobQueue,
   createMapping,
   queueMappingSettings,
 } from '../../aws/support/deployment.ts';
@@ -89,7 +89,7 @@ describe('the commands that the doctor prints', () => {
       margin: 2_000,
     };
     await createFunction(worker, { LANEKEEPER_FUNCTION: JSON.stringify(limits) });
-    const url = await createCommandQueue({
+    const url = await createJobQueue({
       VisibilityTimeout: '60',
       MessageRetentionPeriod: '345600',
     });
@@ -104,7 +104,7 @@ describe('the commands that the doctor prints', () => {
   it('let the topic send to both queues of a consumer, and keep their other statements', async () => {
     const sns = new SNS({});
     const own = { Effect: 'Allow', Principal: { AWS: '123456789012' }, Action: 'sqs:*' };
-    const url = await createCommandQueue({ Policy: JSON.stringify({ Statement: [own] }) });
+    const url = await createJobQueue({ Policy: JSON.stringify({ Statement: [own] }) });
     const { QueueArn = '', RedrivePolicy = '' } = await readQueueAttributes(sqs, url);
     const { TopicArn = '' } = await sns.createTopic({
       Name: `${uniqueName()}.fifo`,

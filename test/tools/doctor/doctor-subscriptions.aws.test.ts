@@ -2,8 +2,8 @@ import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client
 import { describe, expect, it } from 'vitest';
 import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
-  createCommandQueue,
   createDeployment,
+  createJobQueue,
   createMapping,
   queueMappingSettings,
 } from '../../aws/support/deployment.ts';
@@ -18,9 +18,9 @@ const Policy = JSON.stringify({
     Action: 'sqs:SendMessage',
   },
 });
-const queueArn = await readQueueArn(await createCommandQueue({ Policy }));
+const queueArn = await readQueueArn(await createJobQueue({ Policy }));
 const mapping = await createMapping(name, queueArn, queueMappingSettings);
-const deadLetterTargetArn = await readQueueArn(await createCommandQueue({ Policy }));
+const deadLetterTargetArn = await readQueueArn(await createJobQueue({ Policy }));
 const RedrivePolicy = JSON.stringify({ deadLetterTargetArn });
 
 describe('the doctor’s check of a consumer', () => {

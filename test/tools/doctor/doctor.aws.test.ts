@@ -10,9 +10,9 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import type { DoctorSettings } from '../../../lib/aws/settings.ts';
 import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
-  createCommandQueue,
   createDeployment,
   createFunction,
+  createJobQueue,
   createMapping,
   putRule,
   queueMappingSettings,
@@ -59,7 +59,7 @@ describe('the doctor', () => {
   });
 
   it('reports a mapping that is disabled or deleted', async () => {
-    const queue = await createCommandQueue();
+    const queue = await createJobQueue();
     const id = await createMapping(deployment.name, await readQueueArn(queue), {
       ...queueMappingSettings,
       Enabled: false,
@@ -160,7 +160,7 @@ describe('the doctor', () => {
   });
 
   it('checks the visibility timeout and the redrive policy of a mapped queue', async () => {
-    const QueueUrl = await createCommandQueue();
+    const QueueUrl = await createJobQueue();
     const id = await createMapping(
       deployment.name,
       await readQueueArn(QueueUrl),

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { defineJob, defineQueue, hours, minutes, seconds } from '../../../lib/index.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { applyResend } from '../../../lib/tools/operations/events.ts';
+import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
 import type { GroupView } from '../../../lib/tools/operations/jobs/views.ts';
-import { readGroup, readGroups } from '../../../lib/tools/operations/lines/groups.ts';
 import { readOverview } from '../../../lib/tools/operations/overview.ts';
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { denyReads, requireValue, secret, startProject, toWords, transfer } from './project.ts';
@@ -43,7 +43,10 @@ describe('the page of a group', () => {
         '2 jobs wait behind payout first',
         `payout first ${cause}`,
       ]);
-      expect(requireValue(group.line?.waiting).map(({ key }) => key)).toEqual(['second', 'third']);
+      expect(requireValue(group.jobGroup?.waiting).map(({ key }) => key)).toEqual([
+        'second',
+        'third',
+      ]);
       expect(group.isBlocked).toBe(plan === 'fail');
       expect(await getStatus('third')).toBe('succeeded');
     },

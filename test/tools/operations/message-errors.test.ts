@@ -12,8 +12,8 @@ import {
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import { VirtualClock } from '../../../lib/local/time/virtual-clock.ts';
+import { readGroup } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
-import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
 import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
 import { createCli, parseJsonLines } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';

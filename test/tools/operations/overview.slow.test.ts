@@ -11,6 +11,8 @@ import {
 } from '../../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
+import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readLimits } from '../../../lib/tools/operations/groups-and-limits/limits.ts';
 import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
 import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
@@ -18,13 +20,11 @@ import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
 import type { JobsQuery } from '../../../lib/tools/operations/jobs/views.ts';
-import { readGroup, readGroups } from '../../../lib/tools/operations/lines/groups.ts';
-import { readLimits } from '../../../lib/tools/operations/lines/limits.ts';
 import { type Overview, readOverview, readStatus } from '../../../lib/tools/operations/overview.ts';
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
-import { plantEndedJobs, plantLine } from './plant.ts';
+import { plantEndedJobs, plantGroup } from './plant.ts';
 import {
   denyReads,
   payout,
@@ -282,7 +282,7 @@ describe('the list of jobs', () => {
   it('has each job on exactly one page, in order', async () => {
     const { source } = startProject();
     await plantEndedJobs(source.backend, { name: 'transfer', count: 300, status: 'succeeded' });
-    await plantLine(source.backend, {
+    await plantGroup(source.backend, {
       name: 'payout',
       count: 300,
       group: { name: 'seller', key: 'ada' },
@@ -328,7 +328,7 @@ describe('the list of jobs', () => {
   it('says so if too many jobs are due in one millisecond to list them all', async () => {
     const { source } = startProject();
     const group = { name: 'seller', key: 'ada' };
-    await plantLine(source.backend, { name: 'payout', count: 1_600, group });
+    await plantGroup(source.backend, { name: 'payout', count: 1_600, group });
     const { store } = source.backend;
     expect((await readJobs(source, { tab: 'waiting' })).skipsJobs).toBe(false);
     const query = store.query.bind(store);
@@ -356,7 +356,7 @@ describe('the list of jobs', () => {
     expect((await readJobs(denied, { tab: 'failed' })).jobs).toEqual(failed);
     expect((await readFailures(denied)).failed).toEqual(failed);
     expect(await search(denied, 'ada')).toEqual(failed);
-    expect((await readLimits(denied))[0]?.lines).toEqual(failed);
+    expect((await readLimits(denied))[0]?.keys).toEqual(failed);
   });
 });
 
@@ -394,10 +394,10 @@ describe('the page of limits', () => {
       await readLimits(source, { name: 'render', key: 'b' }),
     ];
 
-    expect(requireValue(all?.lines)).toMatchObject([
+    expect(requireValue(all?.keys)).toMatchObject([
       { key: 'a', used: 2, holders: { length: 2 }, waiting: { value: [{ key: 'a3' }] } },
     ]);
-    expect(requireValue(one?.lines)).toMatchObject([
+    expect(requireValue(one?.keys)).toMatchObject([
       { key: 'b', used: 1, holders: [{ key: 'b1' }] },
     ]);
     expect(requireValue(await search(source, 'b'))).toMatchObject([

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
+import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readLimits } from '../../../lib/tools/operations/groups-and-limits/limits.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
-import { readGroup, readGroups } from '../../../lib/tools/operations/lines/groups.ts';
-import { readLimits } from '../../../lib/tools/operations/lines/limits.ts';
 import { MeteredStore } from '../../../lib/tools/operations/metered-store.ts';
 import { readOverview } from '../../../lib/tools/operations/overview.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
-import { plantEndedJobs, plantLine, plantParent } from './plant.ts';
+import { plantEndedJobs, plantGroup, plantParent } from './plant.ts';
 import { requireValue, startProject, transfer, wrapStore } from './project.ts';
 
 /** The project has two names of jobs. */
@@ -30,9 +30,9 @@ async function plantEverything() {
   for (let i = 0; i < 20; i++)
     await submit(`slot-${i}`, 'work', { job: transfer, seller: `t${i}` });
   const ada = { name: 'seller', key: 'ada' };
-  const holder = await plantLine(backend, { name: 'payout', count: 2_000, group: ada });
+  const holder = await plantGroup(backend, { name: 'payout', count: 2_000, group: ada });
   for (let i = 0; i < 20; i++)
-    await plantLine(backend, {
+    await plantGroup(backend, {
       name: 'payout',
       count: 30,
       group: { name: 'seller', key: `s${i}` },
@@ -74,7 +74,7 @@ describe('with thousands of jobs, children and jobs in one line', () => {
       expect.soft(requests, `requests of ${page}`).toBeLessThanOrEqual(2 * budget);
     }
 
-    expect((await readGroup(source, ada)).line?.waiting.kind).toBe('cut-off');
+    expect((await readGroup(source, ada)).jobGroup?.waiting.kind).toBe('cut-off');
     expect((await readJob(source, large)).children).toMatchObject([
       { count: 20_000, progress: undefined },
     ]);

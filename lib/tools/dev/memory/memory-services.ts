@@ -105,7 +105,7 @@ export class MemoryServices implements Services, Disposable {
 
   /** Also finds a queue that has left the config, because the old workers still read it during a reload. */
   findQueue(arn: string): MemoryQueue {
-    const queue = this.#sqs.all.find((candidate) => candidate.arn === arn);
+    const queue = this.#sqs.all.find((each) => each.arn === arn);
     if (queue !== undefined) return queue;
     throw fatal('queue-unknown', `lanekeeper dev has no queue ${arn}`);
   }

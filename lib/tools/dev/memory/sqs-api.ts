@@ -66,7 +66,7 @@ function findQueueByUrl(services: MemoryServices, token: string, url: string): M
   if (!isEqualInConstantTime(theirToken, token))
     throw fatal('AccessDenied', 'use the whole URL of the queue, as lanekeeper dev prints it');
   const queues = services.listQueues();
-  const queue = queues.find((candidate) => candidate.name === name);
+  const queue = queues.find((each) => each.name === name);
   if (queue !== undefined) return queue;
   const names = queues.map((known) => known.name).join(', ');
   throw fatal('QueueDoesNotExist', `there is no queue "${name}". Use one of: ${names}`);

@@ -15,7 +15,7 @@ import type { JobChecks, Source } from '../source.ts';
  */
 export function createJobChecks(jobs: readonly Job[], source?: Source): JobChecks {
   function findDefinition(name: string) {
-    const job = jobs.find((candidate) => candidate.name === name);
+    const job = jobs.find((each) => each.name === name);
     if (job !== undefined) return getDefinition(job);
     throw fatal(
       'job-unknown',

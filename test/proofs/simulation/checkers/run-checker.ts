@@ -11,10 +11,10 @@ import { checkEndState } from './check-end.ts';
 import { createErasedFilesChecker, createResultChecker } from './check-files.ts';
 import * as jobs from './check-jobs.ts';
 import { createLeaseChecker, createOutageChecker } from './check-leases.ts';
-import * as lines from './check-lines.ts';
 import * as outbox from './check-outbox.ts';
 import { createDeletionChecker, createExpiryChecker } from './check-retention.ts';
 import { rowChecker } from './check-rows.ts';
+import * as lines from './check-semaphores.ts';
 import { createStepChecker } from './check-steps.ts';
 import { createScheduleChecker, createWakeUpChecker } from './check-timer.ts';
 import type { JobChange } from './checker.ts';
@@ -34,7 +34,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     ...parts.schedules.map((schedule) => createScheduleChecker(parts, schedule)),
     createExpiryChecker(parts),
     createDeletionChecker(parts),
-    lines.createTurnChecker(parts),
+    lines.createGroupLockChecker(parts),
     lines.createOrderChecker(parts),
     lines.createConcurrencyChecker(parts),
     lines.createRateChecker(parts),
@@ -44,7 +44,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     createErasedChildChecker(parts),
     outbox.createPublicationChecker(),
     outbox.createGroupEventChecker(),
-    outbox.createCommandChecker(),
+    outbox.createJobMessageChecker(),
     outbox.createEventDelayChecker(parts),
     outbox.createAlarmChecker(parts),
     jobs.createCostChecker(parts),
@@ -65,7 +65,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
       for (const checker of checkers) violation ??= checker.checkTelemetry?.(event);
       return violation;
     },
-    checkIdle: () => lines.findStoppedLine(parts),
+    checkIdle: () => lines.findStalledSemaphore(parts),
     checkEnd: async (hasWaitedForSweep) => (await checkEndState(parts, hasWaitedForSweep))[0],
   };
 }

@@ -8,11 +8,11 @@ import * as containers from './container-workloads.ts';
 import { generateEarlySends, sendEarly } from './early-sends.ts';
 import * as erasure from './erasure-workloads.ts';
 import * as jobs from './job-workloads.ts';
-import * as lines from './line-workloads.ts';
 import { generateCrashingJob, generateFewReceives } from './neighbours.ts';
 import * as outbox from './outbox-workloads.ts';
 import * as queues from './queue-workloads.ts';
 import * as retention from './retention-workloads.ts';
+import * as lines from './semaphore-workloads.ts';
 import * as steps from './step-workloads.ts';
 
 /** The actions of one run, and the faults that they need. The plan adds random faults to these. */

@@ -3,7 +3,7 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import type { Answer } from '../../../../lib/tools/console/answer.ts';
-import { plantLine, plantParent } from '../../operations/plant.ts';
+import { plantGroup, plantParent } from '../../operations/plant.ts';
 import { startProject, wrapStore } from '../../operations/project.ts';
 import { serve, useBrowser } from './open-console.ts';
 
@@ -21,7 +21,7 @@ describe('with 100,000 jobs in one line, and 100,000 children', () => {
   it('each page keeps its budget until a click, and none scans', async () => {
     const { source } = startProject();
     const group = { name: 'seller', key: 'ada' };
-    const holder = await plantLine(source.backend, { name: 'payout', count: 100_000, group });
+    const holder = await plantGroup(source.backend, { name: 'payout', count: 100_000, group });
     const parent = await plantParent(source.backend, { name: 'payout', count: 100_000 });
     // This store refuses a scan, so the page would say that it could not read something.
     const url = await serve({ getSource: () => wrapStore(source, {}), canWrite: false });

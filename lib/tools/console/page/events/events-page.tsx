@@ -1,7 +1,7 @@
 import type { UnpublishedEvent } from '../../../operations/events.ts';
 import { api, readBody } from '../api.ts';
 import { JobLink } from '../components/job-link.tsx';
-import { ListSection } from '../components/section.tsx';
+import { ResultList } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
@@ -35,11 +35,11 @@ export function EventsPage() {
         An event is listed here if publishing it has failed. New events wait for the relay.
       </p>
       <Loaded poll={poll}>
-        {(section) => (
+        {(result) => (
           <section class="card">
-            <ListSection section={section} subject="the events" empty="No event waits for a retry.">
+            <ResultList result={result} subject="the events" empty="No event waits for a retry.">
               {(events) => <Table rows={events} columns={columns} getKey={({ event }) => event} />}
-            </ListSection>
+            </ResultList>
           </section>
         )}
       </Loaded>

@@ -3,7 +3,7 @@ import { formatNumber } from '../../../operations/format.ts';
 import type { WaitingGroup } from '../../../operations/postgres.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
-import { Unreadable } from '../components/section.tsx';
+import { Unreadable } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { NowContext, Time } from '../components/time.tsx';
 import { useSource } from '../shell/source.ts';
@@ -30,18 +30,18 @@ const columns: readonly Column<WaitingGroup>[] = [
 /** It has a request of its own, so that a database that doesn't answer keeps nothing else from being shown. */
 export function PostgresBacklog() {
   const { commandStyle } = useSource();
-  const section = usePoll('postgres', () => readBody(api.postgres.$get())).answer?.data;
-  if (section === undefined) return null;
-  if (section.kind === 'failed')
-    return <Unreadable subject="the outbox in PostgreSQL" reason={section.reason} />;
-  const { database, groups, now } = section.value;
+  const result = usePoll('postgres', () => readBody(api.postgres.$get())).answer?.data;
+  if (result === undefined) return null;
+  if (result.kind === 'failed')
+    return <Unreadable subject="the outbox in PostgreSQL" reason={result.reason} />;
+  const { database, groups, now } = result.value;
   return (
     <Card title="Outbox in PostgreSQL" note={`database ${database}, oldest first`}>
       <NowContext.Provider value={now}>
         {groups.length > 0 && <Table rows={groups} columns={columns} getKey={({ id }) => id} />}
       </NowContext.Provider>
       {groups.length === 0 && <p class="note">All messages are sent.</p>}
-      {section.kind === 'cut-off' && <p class="note">More messages wait than these.</p>}
+      {result.kind === 'cut-off' && <p class="note">More messages wait than these.</p>}
       {groups.some(({ block }) => block) && (
         <p class="note">
           The relay keeps trying. To give up on a message, run{' '}

@@ -3,7 +3,7 @@ import { formatNumber } from '../../../operations/format.ts';
 import type { ChildrenProgress, ChildrenView } from '../../../operations/jobs/views.ts';
 import { Heading } from '../components/card.tsx';
 import { JobLink, StatusIcon } from '../components/job-link.tsx';
-import { Unreadable } from '../components/section.tsx';
+import { Unreadable } from '../components/read-result.tsx';
 import { Table } from '../components/table.tsx';
 
 /** Has a part for each `job.all` or `job.call`. */

@@ -1,7 +1,7 @@
 import { Lock } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import type { JobData } from '../../../operations/jobs/views.ts';
-import { Unreadable } from '../components/section.tsx';
+import { Unreadable } from '../components/read-result.tsx';
 import type { Poll } from '../use-poll.ts';
 
 /** The data of a job or a message that may be personal. One click reveals all of it. */

@@ -5,7 +5,7 @@ import { Card, Heading } from '../components/card.tsx';
 import { CopyButton } from '../components/copy-button.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Json } from '../components/json.tsx';
-import { Unreadable } from '../components/section.tsx';
+import { Unreadable } from '../components/read-result.tsx';
 import { useSource } from '../shell/source.ts';
 import { type DataAccess, Revealed } from './data-access.tsx';
 

@@ -4,7 +4,7 @@ import { time } from '../../../operations/text.ts';
 import { Heading } from '../components/card.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Json } from '../components/json.tsx';
-import { Unreadable } from '../components/section.tsx';
+import { Unreadable } from '../components/read-result.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { type DataAccess, Revealed } from './data-access.tsx';
 import { getSpanLook } from './span-look.ts';

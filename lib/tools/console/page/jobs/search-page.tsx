@@ -4,7 +4,7 @@ import { useLocation } from 'preact-iso/router';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Finding } from '../components/finding.tsx';
-import { ListSection } from '../components/section.tsx';
+import { ResultList } from '../components/read-result.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
@@ -23,10 +23,10 @@ export function SearchPage() {
     <>
       <Title text={`Search for “${text}”`} />
       <Loaded poll={poll}>
-        {(section) => (
+        {(result) => (
           <section class="card">
-            <ListSection
-              section={section}
+            <ResultList
+              result={result}
               subject="the matches"
               empty="No job, group or limit has this key or ID. It must match exactly. The group of a queue or consumer is found only while one of its messages fails."
             >
@@ -47,7 +47,7 @@ export function SearchPage() {
                   ))}
                 </ul>
               )}
-            </ListSection>
+            </ResultList>
           </section>
         )}
       </Loaded>

@@ -4,7 +4,7 @@ import type { QueueTotals } from '../../../operations/queues/views.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { NameLink } from '../components/job-link.tsx';
-import { createCountColumn } from '../components/section.tsx';
+import { createCountColumn } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';

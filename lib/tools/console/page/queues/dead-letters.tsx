@@ -10,7 +10,7 @@ import { ErrorBanner } from '../components/banner.tsx';
 import { Card } from '../components/card.tsx';
 import { Finding } from '../components/finding.tsx';
 import { looks } from '../components/looks.ts';
-import { ListSection, Unreadable } from '../components/section.tsx';
+import { ResultList, Unreadable } from '../components/read-result.tsx';
 import { useNow } from '../components/time.tsx';
 import { useRequest } from '../use-request.ts';
 import { QueueButton } from './queue-button.tsx';
@@ -47,8 +47,8 @@ export function DeadLetters({ queue, count }: { queue: string; count: QueueView[
       {total === 0 && !listing.result && <p class="note">There are no dead letters.</p>}
       <ErrorBanner error={listing.error} />
       {listing.result && (
-        <ListSection
-          section={listing.result}
+        <ResultList
+          result={listing.result}
           subject="the dead letters"
           empty="SQS returned no dead letter of this queue."
         >
@@ -59,7 +59,7 @@ export function DeadLetters({ queue, count }: { queue: string; count: QueueView[
               ))}
             </ul>
           )}
-        </ListSection>
+        </ResultList>
       )}
       {listing.result?.note && <p class="note">{listing.result.note}</p>}
     </Card>

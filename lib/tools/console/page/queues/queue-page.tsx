@@ -2,7 +2,7 @@ import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { QueueView } from '../../../operations/queues/views.ts';
 import { useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
-import { Unreadable } from '../components/section.tsx';
+import { Unreadable } from '../components/read-result.tsx';
 import { Title } from '../components/title.tsx';
 import { WaitingMessages } from '../memory/waiting-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';

@@ -3,7 +3,7 @@ import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { NameLink } from '../components/job-link.tsx';
 import { looks } from '../components/looks.ts';
-import { ListSection } from '../components/section.tsx';
+import { ResultList } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
@@ -17,7 +17,7 @@ const columns: readonly Column<ScheduleView>[] = [
   },
   { title: 'Cron', class: 'wide tight', render: ({ cron }) => <code>{cron}</code> },
   { title: 'Time zone', class: 'wide', render: ({ timeZone }) => timeZone },
-  { title: 'Next run', render: (schedule) => <NextTick schedule={schedule} /> },
+  { title: 'Next run', render: (schedule) => <NextRun schedule={schedule} /> },
   { title: 'Last job', render: (schedule) => <LastJob schedule={schedule} /> },
   { title: 'Skipped runs', class: 'wide number', render: ({ skippedTicks }) => skippedTicks },
 ];
@@ -28,11 +28,11 @@ export function SchedulesPage() {
     <>
       <Title text="Schedules" />
       <Loaded poll={poll}>
-        {(section) => (
+        {(result) => (
           <section class="card">
-            <ListSection section={section} subject="the schedules" empty="No job has a schedule.">
+            <ResultList result={result} subject="the schedules" empty="No job has a schedule.">
               {(schedules) => <Table rows={schedules} columns={columns} getKey={({ id }) => id} />}
-            </ListSection>
+            </ResultList>
           </section>
         )}
       </Loaded>
@@ -40,7 +40,7 @@ export function SchedulesPage() {
   );
 }
 
-function NextTick({ schedule: { nextTick, state } }: { schedule: ScheduleView }) {
+function NextRun({ schedule: { nextTick, state } }: { schedule: ScheduleView }) {
   return (
     <>
       <Time time={nextTick} as="distance" />{' '}

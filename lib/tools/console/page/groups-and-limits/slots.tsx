@@ -1,15 +1,15 @@
 import { formatNumber } from '../../../operations/format.ts';
-import type { LimitLine, LimitView } from '../../../operations/jobs/views.ts';
+import type { LimitKeyView, LimitView } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
-import { formatSectionCount } from '../format.ts';
+import { formatResultCount } from '../format.ts';
 
 /** With more slots than this, the gaps between them would hide them. */
 const maxSegments = 40;
 
 /** Draws how many slots of one key of a limit are taken. */
-export function Slots({ limit, line }: { limit: LimitView; line: LimitLine }) {
+export function Slots({ limit, limitKey }: { limit: LimitView; limitKey: LimitKeyView }) {
   const { name, concurrency } = limit;
-  const { key, used } = line;
+  const { key, used } = limitKey;
   const style = {
     '--used': used / concurrency,
     '--segments': concurrency > maxSegments ? 1 : concurrency,
@@ -18,14 +18,14 @@ export function Slots({ limit, line }: { limit: LimitView; line: LimitLine }) {
     <div class="limit">
       {key && <a href={toAddress({ kind: 'limit', name, key })}>{key}</a>}
       <small>
-        {formatNumber(used)} of {formatNumber(concurrency)} slots taken · {describeLine(line)}
+        {formatNumber(used)} of {formatNumber(concurrency)} slots taken · {formatWaiting(limitKey)}
       </small>
       <div class="slots" style={style} />
     </div>
   );
 }
 
-function describeLine({ waiting }: LimitLine): string {
+function formatWaiting({ waiting }: LimitKeyView): string {
   if (waiting.value.length === 0) return 'none waiting';
-  return `${formatSectionCount(waiting.value.length, waiting.kind)} waiting`;
+  return `${formatResultCount(waiting.value.length, waiting.kind)} waiting`;
 }

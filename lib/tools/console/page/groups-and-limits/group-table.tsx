@@ -1,19 +1,23 @@
-import type { GroupLine, GroupsView } from '../../../operations/jobs/views.ts';
+import type { GroupsView, JobGroupView } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { NameLink } from '../components/job-link.tsx';
-import { ListSection } from '../components/section.tsx';
+import { ResultList } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Lane } from './lane.tsx';
 
-const toGroup = ({ name, key }: GroupLine) => toAddress({ kind: 'group', name, key });
+const toGroup = ({ name, key }: JobGroupView) => toAddress({ kind: 'group', name, key });
 
-const columns: readonly Column<GroupLine>[] = [
+const columns: readonly Column<JobGroupView>[] = [
   {
     title: 'Group',
     render: ({ name, key }) => <NameLink to={{ kind: 'group', name, key }} text={key} />,
   },
-  { title: 'Jobs', class: 'wide lane-cell', render: (line) => <Lane line={line} shown={2} /> },
+  {
+    title: 'Jobs',
+    class: 'wide lane-cell',
+    render: (jobGroup) => <Lane jobGroup={jobGroup} shown={2} />,
+  },
   { title: 'First job', render: ({ cause }) => cause },
   {
     title: 'First since',
@@ -27,8 +31,8 @@ const columns: readonly Column<GroupLine>[] = [
 
 export function GroupTable({ groups }: { groups: GroupsView }) {
   return (
-    <ListSection section={groups} subject="the groups" empty="No job waits behind another.">
-      {(lines) => <Table rows={lines} columns={columns} getKey={toGroup} />}
-    </ListSection>
+    <ResultList result={groups} subject="the groups" empty="No job waits behind another.">
+      {(jobGroups) => <Table rows={jobGroups} columns={columns} getKey={toGroup} />}
+    </ResultList>
   );
 }

@@ -15,7 +15,7 @@ function findDefinition({ settings }: LocalParts, { name }: JobRow) {
 }
 
 /** Checks that a job starts only when the previous one of its group has ended, and is not blocking the group. */
-export function createTurnChecker(parts: LocalParts): Checker {
+export function createGroupLockChecker(parts: LocalParts): Checker {
   /** The id of the job that has started in each group, until it lets the group go on. */
   const activeJobs = new Map<string, string>();
 
@@ -152,14 +152,14 @@ export function createRoomChecker({ store, clock, faults }: LocalParts): Checker
   };
 }
 
-function listLineRows({ store }: LocalParts, prefix: string) {
+function listSemaphoreRows({ store }: LocalParts, prefix: string) {
   return store.rawRows(tables.jobs).filter(({ sk }) => String(sk).startsWith(prefix));
 }
 
 /** Describes a line in which jobs wait although no slot is taken. Only the timer's audit would still move it. */
-export function findStoppedLine(parts: LocalParts): string | undefined {
-  const busyLines = new Set(listLineRows(parts, 'slot#').map(({ pk }) => pk));
-  const waiterKey = listLineRows(parts, waiterPrefix).find(({ pk }) => !busyLines.has(pk));
+export function findStalledSemaphore(parts: LocalParts): string | undefined {
+  const busyLines = new Set(listSemaphoreRows(parts, 'slot#').map(({ pk }) => pk));
+  const waiterKey = listSemaphoreRows(parts, waiterPrefix).find(({ pk }) => !busyLines.has(pk));
   return (
     waiterKey && `job ${Object(waiterKey['job']).id} waits in a line in which no slot is taken`
   );
@@ -173,11 +173,11 @@ export function findBlockedGroups(jobs: readonly JobRow[]): ReadonlySet<unknown>
 }
 
 /** Describes the slots and entries that exist. Once no work is left, only a group that is held up may have any. */
-export function findLineLeftovers(parts: LocalParts): readonly string[] {
+export function findSemaphoreLeftovers(parts: LocalParts): readonly string[] {
   const heldGroups = new Set<unknown>(
     readLocalJobs(parts).map(({ groupLock }) => groupLock?.semaphoreKey),
   );
-  return [...listLineRows(parts, 'slot#'), ...listLineRows(parts, waiterPrefix)]
+  return [...listSemaphoreRows(parts, 'slot#'), ...listSemaphoreRows(parts, waiterPrefix)]
     .filter(({ pk }) => !heldGroups.has(pk))
     .map(({ pk, sk }) => `the line ${pk} still has the row ${sk}`);
 }

@@ -5,7 +5,7 @@ import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
 import type { Instant } from '../../../core/time.ts';
 import { toFields } from '../../../core/values/fields.ts';
-import { maxConcurrency } from '../../../jobs/definition/line-settings.ts';
+import { maxConcurrency } from '../../../jobs/definition/semaphore-settings.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { asJob, waiterPrefix } from '../../../jobs/row/waiter-keys.ts';
 import { parseHolder, slotPrefix } from '../../../jobs/semaphores/semaphore.ts';
@@ -13,7 +13,7 @@ import { queryRows } from '../indexes.ts';
 import { cutOff, type ReadSuccess } from '../read-result.ts';
 import { requireJob } from './rows.ts';
 import { summarizeJob } from './state.ts';
-import type { LineView } from './views.ts';
+import type { SemaphoreView } from './views.ts';
 
 interface Holders {
   /** Of all taken slots. */
@@ -22,27 +22,35 @@ interface Holders {
   readonly jobs: readonly JobRow[];
 }
 
-export interface LineFront {
+export interface SemaphoreFront {
   readonly holders: Holders;
   readonly waiting: ReadSuccess<readonly JobRow[]>;
 }
 
-/** @param line - its partition key */
-export async function readLineFront(
+/** @param semaphoreKey - its partition key */
+export async function readSemaphoreFront(
   store: Store,
-  line: string,
+  semaphoreKey: string,
   most: { readonly holders: number; readonly waiting: number },
-): Promise<LineFront> {
+): Promise<SemaphoreFront> {
   const [holders, waiting] = await Promise.all([
-    readHolders(store, line, most.holders),
-    readWaiting(store, line, most.waiting),
+    readHolders(store, semaphoreKey, most.holders),
+    readWaiting(store, semaphoreKey, most.waiting),
   ]);
   return { holders, waiting };
 }
 
 /** @throws Failure `job-missing`, `row-malformed` or `newer-schema` if the row of a holder can't be read */
-export async function readHolders(store: Store, line: string, most: number): Promise<Holders> {
-  const slots = await queryRows(store, { pk: line, prefix: slotPrefix, limit: maxConcurrency });
+export async function readHolders(
+  store: Store,
+  semaphoreKey: string,
+  most: number,
+): Promise<Holders> {
+  const slots = await queryRows(store, {
+    pk: semaphoreKey,
+    prefix: slotPrefix,
+    limit: maxConcurrency,
+  });
   const ids = slots.map(({ holder }) => parseHolder(String(holder)));
   return { ids, jobs: await Promise.all(ids.slice(0, most).map((id) => requireJob(store, id))) };
 }
@@ -52,20 +60,24 @@ export async function readHolders(store: Store, line: string, most: number): Pro
  */
 export async function readWaiting(
   store: Store,
-  line: string,
+  semaphoreKey: string,
   most: number,
-): Promise<LineFront['waiting']> {
-  const entries = await queryRows(store, { pk: line, prefix: waiterPrefix, limit: most + 1 });
+): Promise<SemaphoreFront['waiting']> {
+  const waiterRows = await queryRows(store, {
+    pk: semaphoreKey,
+    prefix: waiterPrefix,
+    limit: most + 1,
+  });
   return cutOff(
-    entries.map(({ job }) => asJob(toFields(job))),
+    waiterRows.map(({ job }) => asJob(toFields(job))),
     most,
   );
 }
 
-export function describeLineFront(
-  { holders, waiting }: LineFront,
+export function describeSemaphoreFront(
+  { holders, waiting }: SemaphoreFront,
   now: Instant,
-): Omit<LineView, 'name' | 'key'> {
+): Omit<SemaphoreView, 'name' | 'key'> {
   const summarize = (jobs: readonly JobRow[]) => jobs.map((job) => summarizeJob(job, now));
   return {
     holders: summarize(holders.jobs),

@@ -5,7 +5,7 @@ const reconcileJob = 'lib/jobs/outbox/reconcile-job.ts';
 const transitions = 'lib/jobs/transitions.ts';
 
 /** Deliberate bugs in groups, limits and children. */
-export const lineMutants: Mutants = {
+export const semaphoreMutants: Mutants = {
   // The turn goes to the job that joined last.
   'last-entry-goes-first': [
     {

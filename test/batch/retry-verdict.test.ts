@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { type FailedRun, judgeError, judgeTimeout } from '../../lib/batch/retries/attempt-cost.ts';
 import { resolveRetryPolicy } from '../../lib/batch/retries/retry-policy.ts';
+import { type FailedRun, judgeError, judgeTimeout } from '../../lib/batch/retries/retry-verdict.ts';
 import { backendOutage } from '../../lib/core/failures/backend-errors.ts';
 import { createMessageContext } from '../../lib/core/invocation/handler-context.ts';
 import { Failure, hours, permanent, transient, unavailable } from '../../lib/index.ts';
@@ -70,7 +70,7 @@ function createRun(of: FailedRun['of'], situation: Situation): FailedRun {
 }
 
 describe('the table of what costs an attempt', () => {
-  const [, table = ''] = readFileSync('lib/batch/retries/attempt-cost.ts', 'utf8').split('\n *\n');
+  const [, table = ''] = readFileSync('lib/batch/retries/retry-verdict.ts', 'utf8').split('\n *\n');
   const rows = table
     .split('\n')
     .slice(2)

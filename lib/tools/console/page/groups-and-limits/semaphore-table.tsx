@@ -1,9 +1,9 @@
-import type { JobSummary, LineView } from '../../../operations/jobs/views.ts';
+import type { JobSummary, SemaphoreView } from '../../../operations/jobs/views.ts';
 import { type Column, Table } from '../components/table.tsx';
 import { jobColumns } from '../jobs/job-columns.tsx';
 
 /** Lists the holders of a group or a limit, and then the jobs that wait. */
-export function LineTable({ line: { holders, waiting } }: { line: LineView }) {
+export function SemaphoreTable({ semaphore: { holders, waiting } }: { semaphore: SemaphoreView }) {
   const rows = [...holders, ...waiting.value];
   const place: Column<JobSummary> = {
     title: 'Place',

@@ -11,7 +11,7 @@ import { MessageButtons } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { Lane } from './lane.tsx';
-import { LineTable } from './line-table.tsx';
+import { SemaphoreTable } from './semaphore-table.tsx';
 
 export function GroupPage() {
   const { name = '', key = '' } = useQuery<'name' | 'key'>();
@@ -22,15 +22,15 @@ export function GroupPage() {
     <>
       {!poll.answer && <Title text={key} trail={trail} />}
       <Loaded poll={poll}>
-        {({ isBlocked, line, causes }) => (
+        {({ isBlocked, jobGroup, causes }) => (
           <>
             <Title text={key} trail={trail}>
               {isBlocked && <span class="pill red">Blocked</span>}
             </Title>
             <section class="card" aria-label="Why the group waits">
-              {line && (
+              {jobGroup && (
                 <div class="road">
-                  <Lane line={line} shown={6} />
+                  <Lane jobGroup={jobGroup} shown={6} />
                 </div>
               )}
               <Chain causes={causes} />
@@ -38,9 +38,9 @@ export function GroupPage() {
             {causes.map(
               ({ message }) => message && <ErrorCard key={message.id} message={message} />,
             )}
-            {line && (
+            {jobGroup && (
               <Card title="Unfinished jobs" note="in the order in which they run" end={allJobs}>
-                <LineTable line={line} />
+                <SemaphoreTable semaphore={jobGroup} />
               </Card>
             )}
           </>

@@ -6,14 +6,14 @@ import { describeAwaitedEvent, findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
 import { findOpenChild } from '../jobs/children.ts';
-import { type LineFront, readHolders } from '../jobs/line-front.ts';
 import { describeSavedSteps, nameJob } from '../jobs/phrases.ts';
 import { requireJob } from '../jobs/rows.ts';
+import { readHolders, type SemaphoreFront } from '../jobs/semaphore-front.ts';
 import { blocksGroup, describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
-import { findTurnStart } from './group-lines.ts';
+import { findGroupLockTime } from './job-groups.ts';
 
 /** What a job waits for, if that is another job. */
 interface JobAhead {
@@ -27,27 +27,27 @@ const maxDepth = 3;
 
 export async function readCauses(
   source: JobSource,
-  { holders, waiting }: LineFront,
+  { holders, waiting }: SemaphoreFront,
 ): Promise<readonly Cause[]> {
   const [holder] = holders.jobs;
-  const hasLine = waiting.value.length > 0;
-  const line = `${formatCount(waiting, 'job')} ${pickVerb(waiting, 'waits', 'wait')}`;
+  const hasWaitingJobs = waiting.value.length > 0;
+  const jobsWait = `${formatCount(waiting, 'job')} ${pickVerb(waiting, 'waits', 'wait')}`;
   const keeper = holders.jobs.find(findAwaitedEvent);
   if (keeper !== undefined) return [describeLateEvent(source, keeper)];
-  if (holder?.groupLock === undefined) return [describeIdle(hasLine && line)];
+  if (holder?.groupLock === undefined) return [describeIdle(hasWaitingJobs && jobsWait)];
 
   const saved = describeSavedSteps(holder);
   const cancel = findCancelOffer(holder, formatKey(holder));
   const first: Cause = {
     kind: 'line',
-    title: hasLine
-      ? say`${line} behind ${nameJob(holder)}`
+    title: hasWaitingJobs
+      ? say`${jobsWait} behind ${nameJob(holder)}`
       : say`No job waits behind ${nameJob(holder)}`,
     detail: joinSentences(
-      say`That job has been the first of its group since ${time(findTurnStart(holder))}.`,
+      say`That job has been the first of its group since ${time(findGroupLockTime(holder))}.`,
       saved && say`${saved}.`,
       !blocksGroup(holder) &&
-        hasLine &&
+        hasWaitingJobs &&
         say`If you do nothing, the next job starts when it has finished.`,
     ),
     offers: cancel ? [cancel] : [],
@@ -55,10 +55,10 @@ export async function readCauses(
   return [first, ...(await followWaits(source, holder, 1))];
 }
 
-/** @param line - says how many jobs wait, if any does */
-function describeIdle(line: string | false): Cause {
-  const title = say`${line || 'This group has no unfinished job'}`;
-  const detail = line
+/** @param jobsWait - says how many jobs wait, if any does */
+function describeIdle(jobsWait: string | false): Cause {
+  const title = say`${jobsWait || 'This group has no unfinished job'}`;
+  const detail = jobsWait
     ? say`None of them has started yet. If you do nothing, the first one starts within a few minutes.`
     : say`Its next job will not wait behind another.`;
   return { kind: 'line', title, detail, offers: [] };

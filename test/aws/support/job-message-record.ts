@@ -9,7 +9,7 @@ import { SlotAssigner } from '../../../lib/jobs/semaphores/slot-assigner.ts';
 import { createRecord } from '../../support/backend.ts';
 
 /** Reads a job's row, and builds the SQS record of its newest command. */
-export async function readCommandRecord(backend: Backend, { id }: Pick<JobView<unknown>, 'id'>) {
+export async function readJobMessageRecord(backend: Backend, { id }: Pick<JobView<unknown>, 'id'>) {
   const job = await readJobRow(backend.store, id);
   if (job === undefined) throw new Error(`job ${id} does not exist`);
   const { body, groupId } = createJobMessage(job);
@@ -17,7 +17,7 @@ export async function readCommandRecord(backend: Backend, { id }: Pick<JobView<u
 }
 
 /** Does the relay's work for a job. Each of its messages meets `result`, and none is really sent. */
-export async function followUpJob(
+export async function reconcileStoredJob(
   backend: Backend,
   id: JobId,
   result: SendResult = { kind: 'sent' },

@@ -1,13 +1,13 @@
-import { formatLine } from '../../../jobs/definition/line-settings.ts';
+import { formatSemaphoreKey } from '../../../jobs/definition/semaphore-settings.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueItem, readDue } from '../indexes.ts';
-import { describeLineFront, readLineFront } from '../jobs/line-front.ts';
-import { getLineName } from '../jobs/phrases.ts';
-import type { LimitLine, LimitsQuery, LimitView } from '../jobs/views.ts';
+import { getSemaphoreName } from '../jobs/phrases.ts';
+import { describeSemaphoreFront, readSemaphoreFront } from '../jobs/semaphore-front.ts';
+import type { LimitKeyView, LimitsQuery, LimitView } from '../jobs/views.ts';
 import { joinResults, mapResult, type ReadResult, success, tryRead } from '../read-result.ts';
 import type { JobSource } from '../source.ts';
-import { listLines } from './group-lines.ts';
+import { listSemaphoreKeys } from './job-groups.ts';
 
 /** How much is read of a limit. */
 interface Depth {
@@ -27,8 +27,8 @@ export function readLimits(
   );
   return Promise.all(
     limits.map(async (limit) => {
-      const isOneLine = name !== undefined && (!limit.hasKey || key !== undefined);
-      const depth = isOneLine
+      const isOneKey = name !== undefined && (!limit.hasKey || key !== undefined);
+      const depth = isOneKey
         ? { keys: 1, holders: 25, waiting: 50 }
         : { keys: 4, holders: 3, waiting: 15 };
       if (key || !limit.hasKey) return readLimit(source, limit, { key: key ?? '' }, depth);
@@ -48,25 +48,29 @@ async function readLimit(
   of: { readonly key: string } | { readonly behind: ReadResult<readonly DueItem[]> },
   depth: Depth,
 ): Promise<LimitView> {
-  async function readSemaphore(line: string): Promise<readonly LimitLine[]> {
-    const front = await readLineFront(store, line, depth);
+  async function readKey(semaphoreKey: string): Promise<readonly LimitKeyView[]> {
+    const front = await readSemaphoreFront(store, semaphoreKey, depth);
     // A line's key has only a hash of the limit's key. Each of its jobs has the key itself.
     const key =
       'key' in of ? of.key : (front.waiting.value[0] ?? front.holders.jobs[0])?.limit?.key;
     if (key === undefined) return [];
     return [
-      { name, key, ...describeLineFront(front, clock.now()), used: front.holders.ids.length },
+      { name, key, ...describeSemaphoreFront(front, clock.now()), used: front.holders.ids.length },
     ];
   }
-  const isOwn = (line: string) => line.startsWith('limit#') && getLineName(line) === name;
-  const keys =
+  const belongsToLimit = (semaphoreKey: string) =>
+    semaphoreKey.startsWith('limit#') && getSemaphoreName(semaphoreKey) === name;
+  const semaphoreKeys =
     'key' in of
-      ? success([formatLine('limit', name, of.key)])
-      : mapResult(of.behind, (items) => listLines(items).filter(isOwn));
-  const lines = await tryRead(async () => {
-    if (keys.kind === 'failed') return keys;
-    const read = await Promise.all(keys.value.slice(0, depth.keys).map(readSemaphore));
-    return success(read.flat(), keys.kind === 'cut-off' || keys.value.length > depth.keys);
+      ? success([formatSemaphoreKey('limit', name, of.key)])
+      : mapResult(of.behind, (items) => listSemaphoreKeys(items).filter(belongsToLimit));
+  const keys = await tryRead(async () => {
+    if (semaphoreKeys.kind === 'failed') return semaphoreKeys;
+    const read = await Promise.all(semaphoreKeys.value.slice(0, depth.keys).map(readKey));
+    return success(
+      read.flat(),
+      semaphoreKeys.kind === 'cut-off' || semaphoreKeys.value.length > depth.keys,
+    );
   });
-  return { name, concurrency, interval, hasKey, lines };
+  return { name, concurrency, interval, hasKey, keys };
 }

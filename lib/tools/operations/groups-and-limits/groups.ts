@@ -1,9 +1,9 @@
 import { parseJobName } from '../../../core/resources/resources.ts';
-import { formatLine } from '../../../jobs/definition/line-settings.ts';
+import { formatSemaphoreKey } from '../../../jobs/definition/semaphore-settings.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { readDue } from '../indexes.ts';
-import { readLineFront } from '../jobs/line-front.ts';
-import type { Cause, GroupsView, GroupView, LineName } from '../jobs/views.ts';
+import { readSemaphoreFront } from '../jobs/semaphore-front.ts';
+import type { Cause, GroupOrLimitName, GroupsView, GroupView } from '../jobs/views.ts';
 import {
   describeFailingMessage,
   findFirstOfGroup,
@@ -13,7 +13,7 @@ import { joinResults, listItems, success, tryRead } from '../read-result.ts';
 import type { JobSource, Source } from '../source.ts';
 import { link, say, time } from '../text.ts';
 import { readCauses } from './causes.ts';
-import { describeGroupLine, listLines, readGroupFronts } from './group-lines.ts';
+import { describeJobGroup, listSemaphoreKeys, readGroupFronts } from './job-groups.ts';
 
 const maxGroups = 10;
 
@@ -36,12 +36,12 @@ export async function readGroups(source: JobSource, name?: string): Promise<Grou
   if (items.kind === 'failed') return items;
   const toRead = {
     blocked: listItems(blocked).filter(({ id }) => !name || names.includes(parseJobName(id))),
-    lines: listLines(behind.flatMap(listItems)),
+    semaphoreKeys: listSemaphoreKeys(behind.flatMap(listItems)),
   };
   return tryRead(async () => {
     const { fronts, isCutOff } = await readGroupFronts(store, toRead, maxGroups);
-    const lines = fronts.map((front) => describeGroupLine(front, clock.now()));
-    return success(lines, isCutOff || items.kind === 'cut-off');
+    const jobGroups = fronts.map((front) => describeJobGroup(front, clock.now()));
+    return success(jobGroups, isCutOff || items.kind === 'cut-off');
   });
 }
 
@@ -50,7 +50,10 @@ export async function readGroups(source: JobSource, name?: string): Promise<Grou
  *
  * `name` is that of a job, of the group that several jobs share, or of a queue or consumer.
  */
-export async function readGroup(source: Source, { name, key }: LineName): Promise<GroupView> {
+export async function readGroup(
+  source: Source,
+  { name, key }: GroupOrLimitName,
+): Promise<GroupView> {
   const { jobs, queues } = source.catalog;
   const groupName = jobs.find((job) => job.name === name || job.group === name)?.group;
   const hasMessages = queues.some((queue) => queue.name === name && queue.kind !== 'job');
@@ -59,15 +62,27 @@ export async function readGroup(source: Source, { name, key }: LineName): Promis
     : readJobGroup(source, { name: groupName ?? name, key });
 }
 
-async function readJobGroup(source: JobSource, { name, key }: LineName): Promise<GroupView> {
+async function readJobGroup(
+  source: JobSource,
+  { name, key }: GroupOrLimitName,
+): Promise<GroupView> {
   const { store, clock } = source.backend;
-  const pk = formatLine('group', name, key);
-  const front = await readLineFront(store, pk, { holders: 1, waiting: 25 });
-  const line = describeGroupLine({ ...front, name, key }, clock.now());
-  return { name, key, isBlocked: line.isBlocked, causes: await readCauses(source, front), line };
+  const pk = formatSemaphoreKey('group', name, key);
+  const front = await readSemaphoreFront(store, pk, { holders: 1, waiting: 25 });
+  const jobGroup = describeJobGroup({ ...front, name, key }, clock.now());
+  return {
+    name,
+    key,
+    isBlocked: jobGroup.isBlocked,
+    causes: await readCauses(source, front),
+    jobGroup,
+  };
 }
 
-async function readMessageGroup(source: Source, { name, key }: LineName): Promise<GroupView> {
+async function readMessageGroup(
+  source: Source,
+  { name, key }: GroupOrLimitName,
+): Promise<GroupView> {
   const failing = await listFailingMessages(source, { name });
   if (failing.kind === 'failed') throw new Error(failing.reason);
   const message = findFirstOfGroup(failing.value, key);

@@ -2,13 +2,13 @@ import type { ComponentChildren } from 'preact';
 import { formatNumber } from '../../../operations/format.ts';
 import type { UnreadableJob } from '../../../operations/jobs/views.ts';
 import type { ReadResult } from '../../../operations/read-result.ts';
-import { formatSectionCount } from '../format.ts';
+import { formatResultCount } from '../format.ts';
 import { Banner } from './banner.tsx';
 import type { Tone } from './looks.ts';
 import type { Column } from './table.tsx';
 
 interface ListProps<Item> {
-  readonly section: ReadResult<readonly Item[]>;
+  readonly result: ReadResult<readonly Item[]>;
   /** Follows the words "Could not read". */
   readonly subject: string;
   /** Shown only if everything was read, and there is nothing. */
@@ -19,14 +19,14 @@ interface ListProps<Item> {
 }
 
 /** Shows a list, and says so if it could not be read or has more items. */
-export function ListSection<Item>({ section, subject, empty, more, children }: ListProps<Item>) {
-  if (section.kind === 'failed') return <Unreadable subject={subject} reason={section.reason} />;
-  const { length } = section.value;
+export function ResultList<Item>({ result, subject, empty, more, children }: ListProps<Item>) {
+  if (result.kind === 'failed') return <Unreadable subject={subject} reason={result.reason} />;
+  const { length } = result.value;
   return (
     <>
-      {length > 0 && children(section.value)}
-      {section.kind === 'read' && length === 0 && <p class="note">{empty}</p>}
-      {section.kind === 'cut-off' && (
+      {length > 0 && children(result.value)}
+      {result.kind === 'read' && length === 0 && <p class="note">{empty}</p>}
+      {result.kind === 'cut-off' && (
         <p class="note">
           {length > 0
             ? (more ?? `There may be more than these ${formatNumber(length)}.`)
@@ -56,15 +56,15 @@ export function UnreadableJobs({ jobs }: { jobs: readonly UnreadableJob[] }) {
 }
 
 /** Any number but 0 gets the `tone`. The value `null` means that there is nothing to count. */
-function Count({ section, tone }: { section: ReadResult<number | null>; tone: Tone | undefined }) {
-  if (section.kind === 'failed')
+function Count({ result, tone }: { result: ReadResult<number | null>; tone: Tone | undefined }) {
+  if (result.kind === 'failed')
     return (
-      <span class="amber" title={section.reason}>
+      <span class="amber" title={result.reason}>
         not read
       </span>
     );
-  if (!section.value) return <span class="grey">{section.value ?? '–'}</span>;
-  const text = formatSectionCount(section.value, section.kind);
+  if (!result.value) return <span class="grey">{result.value ?? '–'}</span>;
+  const text = formatResultCount(result.value, result.kind);
   return tone ? <b class={tone}>{text}</b> : <span>{text}</span>;
 }
 
@@ -74,5 +74,5 @@ export function createCountColumn<Row>(
   getCount: (row: Row) => ReadResult<number | null>,
   tone?: Tone,
 ): Column<Row> {
-  return { title, class: 'number', render: (row) => <Count section={getCount(row)} tone={tone} /> };
+  return { title, class: 'number', render: (row) => <Count result={getCount(row)} tone={tone} /> };
 }

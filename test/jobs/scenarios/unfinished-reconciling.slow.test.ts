@@ -16,7 +16,7 @@ import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import {
   byCustomer,
   describeJob,
-  findLineRows,
+  findSemaphoreRows,
   range,
   request,
   submitEach,
@@ -123,7 +123,7 @@ describe('a group whose topic fails', () => {
       await local.runUntilIdle();
 
       expect(listEvents(local)).toEqual(events);
-      expect(await findLineRows(local)).toEqual([]);
+      expect(await findSemaphoreRows(local)).toEqual([]);
     },
   );
 

@@ -6,18 +6,24 @@ import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { isGroupSemaphore } from '../../../jobs/row/waiter-keys.ts';
 import { findAwaitedEvent } from '../events.ts';
 import type { DueItem } from '../indexes.ts';
-import { describeLineFront, type LineFront, readLineFront } from '../jobs/line-front.ts';
 import { findGroup, nameFailure } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
+import {
+  describeSemaphoreFront,
+  readSemaphoreFront,
+  type SemaphoreFront,
+} from '../jobs/semaphore-front.ts';
 import { blocksGroup, describeState } from '../jobs/state.ts';
-import type { GroupLine, LineName } from '../jobs/views.ts';
+import type { GroupOrLimitName, JobGroupView } from '../jobs/views.ts';
 
-interface GroupFront extends LineFront, LineName {}
+interface GroupFront extends SemaphoreFront, GroupOrLimitName {}
 
 /** Lists the lines in which these jobs wait, each once, in the order of the jobs. */
-export function listLines(items: readonly DueItem[]): readonly string[] {
+export function listSemaphoreKeys(items: readonly DueItem[]): readonly string[] {
   return [
-    ...new Set(items.toSorted((a, b) => a.dueAt - b.dueAt).flatMap(({ line }) => line ?? [])),
+    ...new Set(
+      items.toSorted((a, b) => a.dueAt - b.dueAt).flatMap(({ semaphoreKey }) => semaphoreKey ?? []),
+    ),
   ];
 }
 
@@ -29,10 +35,13 @@ export function listLines(items: readonly DueItem[]): readonly string[] {
  */
 export async function readGroupFronts(
   store: Store,
-  { blocked, lines }: { readonly blocked: readonly DueItem[]; readonly lines: readonly string[] },
+  {
+    blocked,
+    semaphoreKeys,
+  }: { readonly blocked: readonly DueItem[]; readonly semaphoreKeys: readonly string[] },
   most: number,
 ): Promise<{ readonly fronts: readonly GroupFront[]; readonly isCutOff: boolean }> {
-  const others = lines.filter(isGroupSemaphore);
+  const others = semaphoreKeys.filter(isGroupSemaphore);
   const mostBlocked = Math.max(Math.ceil(most / 2), most - others.length);
   const { jobs, unreadable } = await readRows(
     store,
@@ -42,8 +51,8 @@ export async function readGroupFronts(
     ...new Set([...jobs.flatMap(({ groupLock }) => groupLock?.semaphoreKey ?? []), ...others]),
   ];
   const fronts = await Promise.all(
-    all.slice(0, most).map(async (line) => {
-      const front = await readLineFront(store, line, { holders: 1, waiting: 10 });
+    all.slice(0, most).map(async (semaphoreKey) => {
+      const front = await readSemaphoreFront(store, semaphoreKey, { holders: 1, waiting: 10 });
       // A line's key has only a hash of the group's key. Each of its jobs has the key itself.
       const member = front.holders.jobs[0] ?? front.waiting.value[0];
       const group = member && findGroup(member);
@@ -54,7 +63,7 @@ export async function readGroupFronts(
   return { fronts: fronts.flat(), isCutOff };
 }
 
-export function describeGroupLine(front: GroupFront, now: Instant): GroupLine {
+export function describeJobGroup(front: GroupFront, now: Instant): JobGroupView {
   const { name, key, holders } = front;
   const [holder] = holders.jobs;
   const withoutHolder =
@@ -62,14 +71,14 @@ export function describeGroupLine(front: GroupFront, now: Instant): GroupLine {
   return {
     name,
     key,
-    ...describeLineFront(front, now),
+    ...describeSemaphoreFront(front, now),
     cause: holder ? nameCause(holder, now) : withoutHolder,
-    since: holder && findTurnStart(holder),
+    since: holder && findGroupLockTime(holder),
     isBlocked: holder !== undefined && blocksGroup(holder),
   };
 }
 
-export const findTurnStart = ({ waitedForGroup, submittedAt }: JobRow): Instant =>
+export const findGroupLockTime = ({ waitedForGroup, submittedAt }: JobRow): Instant =>
   waitedForGroup?.[1] ?? submittedAt;
 
 function nameCause(holder: JobRow, now: Instant): string {

@@ -5,11 +5,11 @@ import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { FilterField } from '../components/filter-field.tsx';
-import { ListSection } from '../components/section.tsx';
+import { ResultList } from '../components/read-result.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
-import { LineTable } from './line-table.tsx';
+import { SemaphoreTable } from './semaphore-table.tsx';
 import { Slots } from './slots.tsx';
 
 /** Shows all limits, or the one that the address names. */
@@ -33,7 +33,7 @@ export function LimitsPage() {
 }
 
 function LimitCard({ limit, searched }: { limit: LimitView; searched: string | undefined }) {
-  const { name, hasKey, lines } = limit;
+  const { name, hasKey, keys } = limit;
   const search = (
     <FilterField
       label={`Key of ${name}`}
@@ -43,20 +43,20 @@ function LimitCard({ limit, searched }: { limit: LimitView; searched: string | u
   );
   return (
     <Card title={name} note={describeLimit(limit)} end={hasKey && search}>
-      <ListSection
-        section={lines}
+      <ResultList
+        result={keys}
         subject={`the slots of ${name}`}
         empty="No job waits for a slot. To see which jobs of a key are running, search for that key."
       >
         {(found) =>
-          found.map((line) => (
-            <Fragment key={line.key}>
-              <Slots limit={limit} line={line} />
-              <LineTable line={line} />
+          found.map((limitKey) => (
+            <Fragment key={limitKey.key}>
+              <Slots limit={limit} limitKey={limitKey} />
+              <SemaphoreTable semaphore={limitKey} />
             </Fragment>
           ))
         }
-      </ListSection>
+      </ResultList>
     </Card>
   );
 }
