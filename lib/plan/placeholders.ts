@@ -43,7 +43,7 @@ function formatArn(resource: Resource): string {
       return refer(`${resource.kind}s`, resource.name, 'arn');
     case 'dead-letters':
       return refer('deadLetters', resource.name, 'arn');
-    case 'outside':
+    case 'external':
       return refer('targets', resource.name, 'arn');
     case 'stream':
       return refer('tables', resource.name, 'streamArn');

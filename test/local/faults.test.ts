@@ -84,19 +84,23 @@ describe('the fault points of a call', () => {
       ['submit', 'commit'],
     ],
     ['another table', putRow, ['commit']],
-    ['a mark', { ...inJobs, kind: 'update', remove: ['needsRelay'] }, ['mark', 'commit']],
+    [
+      'a mark',
+      { ...inJobs, kind: 'update', remove: ['needsRelay'] },
+      ['mark-reconciled', 'commit'],
+    ],
   ])('depend on the first write to a job: %s', (_, write, points) => {
     expect(findCommitPoints([write, putRow])).toEqual(points);
   });
 
-  it('include "grant" if a waiting job takes a slot', () => {
+  it('include "assign" if a waiting job takes a slot', () => {
     const takeSlot: StoreWrite = {
       ...putRow,
       table: tables.jobs,
       key: { pk: 'group#a', sk: 'slot#0' },
     };
 
-    expect(findCommitPoints([takeSlot, setStatus('queued')])).toEqual(['grant', 'commit']);
+    expect(findCommitPoints([takeSlot, setStatus('queued')])).toEqual(['assign', 'commit']);
   });
 
   it('are only "commit" for a commit without writes', () => {

@@ -66,7 +66,7 @@ async function runWithFaults(seed: number) {
   });
   const { faults, jobs, clock } = local;
   faults.crash({ at: 'handle', when: 'before' });
-  faults.crash({ at: 'mark', when: 'before' });
+  faults.crash({ at: 'mark-reconciled', when: 'before' });
   faults.loseResponse('complete');
   faults.loseResponse('publish');
   faults.deliverTwice('consumer.fifo');

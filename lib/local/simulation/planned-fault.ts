@@ -52,7 +52,7 @@ const thawTimes = [milliseconds(500), seconds(20), minutes(2), minutes(8), minut
 
 const delays = [milliseconds(5), seconds(1), seconds(20), minutes(3), minutes(20)] as const;
 
-const splitPoints = ['commit', 'submit', 'grant'] as const;
+const splitPoints = ['commit', 'submit', 'assign'] as const;
 
 const splitTimes = [milliseconds(5), milliseconds(400), seconds(3)] as const;
 

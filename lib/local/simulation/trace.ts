@@ -129,7 +129,7 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
   return {
     target: job === undefined ? `table ${write.table}` : `job ${job.name} ${job.key}`,
     text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}`,
-    isDetail: point === 'mark' || String(write.key['sk']).startsWith('counter'),
+    isDetail: point === 'mark-reconciled' || String(write.key['sk']).startsWith('counter'),
   };
 }
 
@@ -138,8 +138,8 @@ const verbs: Readonly<Record<string, string>> = {
   complete: 'finishes',
   wait: 'begins to wait',
   wake: 'wakes',
-  grant: 'gives it its place in a group or limit',
-  mark: 'records that nothing is left to send',
+  assign: 'gives it its place in a group or limit',
+  'mark-reconciled': 'records that nothing is left to send',
 };
 
 function formatWrite(write: StoreWrite): string {

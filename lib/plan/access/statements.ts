@@ -2,13 +2,13 @@
 
 /**
  * `name` is the logical name of a table or a topic. For a queue or its dead letters, it is the `id` of a planned
- * function. `outside` is a target of `postgres` that the config has no queue for, and `any` is `*`.
+ * function. `external` is a target of `postgres` that the config has no queue for, and `any` is `*`.
  */
 export type Resource =
   | { readonly kind: 'table' | 'stream'; readonly name: string }
   | { readonly kind: 'index'; readonly name: string; readonly index: string }
   | { readonly kind: 'objects'; readonly pattern: string }
-  | { readonly kind: 'queue' | 'dead-letters' | 'topic' | 'outside'; readonly name: string }
+  | { readonly kind: 'queue' | 'dead-letters' | 'topic' | 'external'; readonly name: string }
   | { readonly kind: 'bucket' | 'bus' | 'any' };
 
 /** Allows actions. Whoever turns it into a policy adds the use of the resources' KMS keys. */
@@ -106,12 +106,12 @@ export function allowNamed(
 export type Targets = Readonly<
   Record<
     string,
-    { readonly kind: 'queue' | 'topic' | 'outside'; readonly name: string } | { kind: 'bus' }
+    { readonly kind: 'queue' | 'topic' | 'external'; readonly name: string } | { kind: 'bus' }
   >
 >;
 
 /**
- * Leaves out the targets of the kind `outside`, whose service it doesn't know.
+ * Leaves out the targets of the kind `external`, whose service it doesn't know.
  *
  * @param queueActions - further actions on the queues. They share a statement, so that the policy names each queue once
  */

@@ -89,8 +89,8 @@ describe.each<[FaultPoint, PathOutcome]>([
   ['wait', 'retry-later'],
   ['wake', 'retry-later'],
   ['publish', 'complete'],
-  ['grant', 'complete'],
-  ['mark', 'complete'],
+  ['assign', 'complete'],
+  ['mark-reconciled', 'complete'],
 ])('a lost response at %s (%s)', (at, ending) => {
   it('causes no failure, and each job ends once', async () => {
     const outcome = await runScenario(ending, (local) => local.faults.loseResponse(at));

@@ -34,13 +34,13 @@ describe('a schedule', () => {
     const firstTick = shop.local.clock.now() + minutes(30);
 
     expect(await readSchedules(shop.source)).toMatchObject({
-      value: [{ id: 'report/nightly', timeZone: 'UTC', state: 'new', nextTick: firstTick }],
+      value: [{ id: 'report/nightly', timeZone: 'UTC', state: 'new', nextRunTime: firstTick }],
     });
     await shop.local.clock.advance(minutes(31));
 
     expect(await readSchedules(shop.source)).toMatchObject({
       value: [
-        { state: 'on-time', nextTick: firstTick + hours(24), lastJob: { status: 'succeeded' } },
+        { state: 'on-time', nextRunTime: firstTick + hours(24), lastJob: { status: 'succeeded' } },
       ],
     });
   });

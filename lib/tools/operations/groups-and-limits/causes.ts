@@ -39,7 +39,7 @@ export async function readCauses(
   const saved = describeSavedSteps(holder);
   const cancel = findCancelOffer(holder, formatKey(holder));
   const first: Cause = {
-    kind: 'line',
+    kind: 'backlog',
     title: hasWaitingJobs
       ? say`${jobsWait} behind ${nameJob(holder)}`
       : say`No job waits behind ${nameJob(holder)}`,
@@ -61,7 +61,7 @@ function describeIdle(jobsWait: string | false): Cause {
   const detail = jobsWait
     ? say`None of them has started yet. If you do nothing, the first one starts within a few minutes.`
     : say`Its next job will not wait behind another.`;
-  return { kind: 'line', title, detail, offers: [] };
+  return { kind: 'backlog', title, detail, offers: [] };
 }
 
 async function followWaits(

@@ -93,7 +93,12 @@ async function readMessageGroup(
         ? say`No failure is recorded for the waiting messages of this group`
         : say`The queue has too many failing messages to find those of this group`;
     const detail = say`SQS can't list the messages of a group, so some may still wait in the queue ${link(name, { kind: 'queue', name })}, or be among its dead letters.`;
-    return { name, key, isBlocked: false, causes: [{ kind: 'line', title, detail, offers: [] }] };
+    return {
+      name,
+      key,
+      isBlocked: false,
+      causes: [{ kind: 'backlog', title, detail, offers: [] }],
+    };
   }
   const { isBlocking, since } = message;
   const end = isBlocking ? 'you skip it' : 'has no attempts left';

@@ -5,7 +5,7 @@ import type { Workload } from './workloads.ts';
 
 /** The timer stands in for the stream, freezes in one run, and thaws after later runs have done its work. */
 export function generateFrozenTimer(pick: Picker): Workload {
-  const at = pick.oneOf(['mark', 'mark', 'publish', 'grant']);
+  const at = pick.oneOf(['mark-reconciled', 'mark-reconciled', 'publish', 'assign']);
   const target: FaultTarget = {
     functionName: 'timer',
     at,
@@ -30,7 +30,7 @@ export function generateFrozenTimer(pick: Picker): Workload {
 /** The relay's mark for a failed job arrives after an operator has retried that job. */
 export function generateLateMark(pick: Picker): Workload {
   const submit = { ...pick.submitAction('a', seconds(5)), job: 'task', behaviour: 'fail' } as const;
-  const target: FaultTarget = { functionName: 'relay', at: 'mark', when: 'before' };
+  const target: FaultTarget = { functionName: 'relay', at: 'mark-reconciled', when: 'before' };
   return {
     actions: [submit, { kind: 'retry', job: 'task', key: 'a', wait: minutes(1) }],
     faults: [{ kind: 'freeze', target, thawAt: seconds(pick.oneOf([6, 20])) }],

@@ -107,7 +107,7 @@ export function generateBlockedGroup(pick: Picker): Workload {
 
 /** The rows of submissions and grants become visible one by one, while the jobs before them end. */
 export function generateSplitTransactions(pick: Picker): Workload {
-  const point = pick.oneOf(['submit', 'submit', 'grant', 'commit']);
+  const point = pick.oneOf(['submit', 'submit', 'assign', 'commit']);
   const delay = pick.oneOf([milliseconds(400), seconds(3), seconds(3)]);
   const submit = (key: string): Action => ({
     ...pick.submitAction(key, pick.oneOf([zero, milliseconds(300), seconds(2)])),

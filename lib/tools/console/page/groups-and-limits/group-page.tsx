@@ -79,6 +79,6 @@ function renderButtons({ message, offers }: Cause, isLast: boolean) {
 }
 
 function getCauseLook({ kind }: Cause): Look {
-  if (kind === 'line') return looks.group;
+  if (kind === 'backlog') return looks.group;
   return kind === 'notification' ? { ...looks.notification, tone: 'amber' } : looks[kind];
 }

@@ -19,7 +19,7 @@ const columns: readonly Column<ScheduleView>[] = [
   { title: 'Time zone', class: 'wide', render: ({ timeZone }) => timeZone },
   { title: 'Next run', render: (schedule) => <NextRun schedule={schedule} /> },
   { title: 'Last job', render: (schedule) => <LastJob schedule={schedule} /> },
-  { title: 'Skipped runs', class: 'wide number', render: ({ skippedTicks }) => skippedTicks },
+  { title: 'Skipped runs', class: 'wide number', render: ({ skippedRuns }) => skippedRuns },
 ];
 
 export function SchedulesPage() {
@@ -40,20 +40,20 @@ export function SchedulesPage() {
   );
 }
 
-function NextRun({ schedule: { nextTick, state } }: { schedule: ScheduleView }) {
+function NextRun({ schedule: { nextRunTime, state } }: { schedule: ScheduleView }) {
   return (
     <>
-      <Time time={nextTick} as="distance" />{' '}
+      <Time time={nextRunTime} as="distance" />{' '}
       <small class="wide">
-        <Time time={nextTick} />
+        <Time time={nextRunTime} />
       </small>{' '}
       {state === 'overdue' && <span class="pill red">Overdue</span>}
     </>
   );
 }
 
-function LastJob({ schedule: { lastJob, lastTick } }: { schedule: ScheduleView }) {
-  if (lastJob === undefined || lastTick === undefined) return <small>none yet</small>;
+function LastJob({ schedule: { lastJob, lastRunTime } }: { schedule: ScheduleView }) {
+  if (lastJob === undefined || lastRunTime === undefined) return <small>none yet</small>;
   if (lastJob.status === undefined) return <small>expired</small>;
   const { Icon, tone } = looks[lastJob.status];
   return (
@@ -61,7 +61,7 @@ function LastJob({ schedule: { lastJob, lastTick } }: { schedule: ScheduleView }
       <Icon class={tone} />
       <a href={toAddress({ kind: 'job', id: lastJob.id })}>{lastJob.status}</a>{' '}
       <small>
-        (scheduled <Time time={lastTick} as="distance" />)
+        (scheduled <Time time={lastRunTime} as="distance" />)
       </small>
     </>
   );
