@@ -47,9 +47,7 @@ export async function readGroupFronts(
     store,
     blocked.slice(0, mostBlocked).map(({ id }) => id),
   );
-  const all = [
-    ...new Set([...jobs.flatMap(({ groupLock }) => groupLock?.semaphoreKey ?? []), ...others]),
-  ];
+  const all = [...new Set([...jobs.flatMap(({ groupLock }) => groupLock?.pk ?? []), ...others])];
   const fronts = await Promise.all(
     all.slice(0, most).map(async (semaphoreKey) => {
       const front = await readSemaphoreFront(store, semaphoreKey, { holders: 1, waiting: 10 });
@@ -78,8 +76,8 @@ export function describeJobGroup(front: GroupFront, now: Instant): JobGroupView 
   };
 }
 
-export const findGroupLockTime = ({ waitedForGroup, submittedAt }: JobRow): Instant =>
-  waitedForGroup?.[1] ?? submittedAt;
+export const findGroupLockTime = ({ groupWait, submittedAt }: JobRow): Instant =>
+  groupWait?.[1] ?? submittedAt;
 
 function nameCause(holder: JobRow, now: Instant): string {
   if (findAwaitedEvent(holder)) return 'Waiting until an event is published';

@@ -82,8 +82,8 @@ export function createConcurrencyChecker(parts: LocalParts): Checker {
   return {
     checkJobChange({ after: job }) {
       if (job.limit === undefined) return undefined;
-      const running = runningByLine.get(job.limit.semaphoreKey) ?? new Set();
-      runningByLine.set(job.limit.semaphoreKey, running);
+      const running = runningByLine.get(job.limit.pk) ?? new Set();
+      runningByLine.set(job.limit.pk, running);
       if (job.status === 'running') running.add(job.id);
       else running.delete(job.id);
       const concurrency = findDefinition(parts, job)?.limit?.concurrency ?? Infinity;
@@ -106,8 +106,8 @@ export function createRateChecker(parts: LocalParts): Checker {
       // A scenario can claim a job from outside without ever running it.
       if (!limit || !interval || !isClaim(change) || !isJobWorker(change.actor)) return undefined;
       const now = parts.clock.now();
-      const starts = startsByLine.get(limit.semaphoreKey) ?? [];
-      startsByLine.set(limit.semaphoreKey, [now, ...starts]);
+      const starts = startsByLine.get(limit.pk) ?? [];
+      startsByLine.set(limit.pk, [now, ...starts]);
       const index = starts.findIndex((time, n) => now - time + tolerance < (n + 1) * interval);
       if (index < 0) return undefined;
       return `job ${id} is one of ${index + 2} starts within ${now - Number(starts[index])} ms, under a rate of one in ${interval} ms`;
@@ -130,7 +130,7 @@ export function createStartTimeChecker(): Checker {
     checkJobChange(change) {
       const { id, limit, startedAt = 0 } = change.after;
       if (!limit?.interval || !isClaim(change) || !isJobWorker(change.actor)) return undefined;
-      const key = `${change.actor} ${limit.semaphoreKey}`;
+      const key = `${change.actor} ${limit.pk}`;
       const [time, ...others] = unusedTimes.get(key) ?? [];
       unusedTimes.set(key, others);
       if (time === undefined) return `job ${id} started without a start time under its rate`;
@@ -167,16 +167,12 @@ export function findStalledSemaphore(parts: LocalParts): string | undefined {
 
 /** Returns the lines of the groups that a failed job blocks. */
 export function findBlockedGroups(jobs: readonly JobRow[]): ReadonlySet<unknown> {
-  return new Set(
-    jobs.flatMap((job) => (job.status === 'failed' && job.groupLock?.semaphoreKey) || []),
-  );
+  return new Set(jobs.flatMap((job) => (job.status === 'failed' && job.groupLock?.pk) || []));
 }
 
 /** Describes the slots and entries that exist. Once no work is left, only a group that is held up may have any. */
 export function findSemaphoreLeftovers(parts: LocalParts): readonly string[] {
-  const heldGroups = new Set<unknown>(
-    readLocalJobs(parts).map(({ groupLock }) => groupLock?.semaphoreKey),
-  );
+  const heldGroups = new Set<unknown>(readLocalJobs(parts).map(({ groupLock }) => groupLock?.pk));
   return [...listSemaphoreRows(parts, 'slot#'), ...listSemaphoreRows(parts, waiterPrefix)]
     .filter(({ pk }) => !heldGroups.has(pk))
     .map(({ pk, sk }) => `the line ${pk} still has the row ${sk}`);
