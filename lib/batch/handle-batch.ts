@@ -2,8 +2,8 @@
  * `handleBatch` takes several messages, but retries, the inbox and dead letters concern one message at a time. So each
  * message takes the usual path, on which this file stands in for the user's `handle`:
  *
- * 1. The first message, the *head*, calls `handleBatch` for itself and for others, its *followers*. On a FIFO queue
- *    these are the later messages of its group (`GroupBatch`). On a standard queue they are the rest of the batch
+ * 1. The first message, the *head*, calls `handleBatch` for itself and for other messages. On a FIFO queue these are
+ *    the later messages of its group (`GroupBatch`). On a standard queue they are the rest of the batch
  *    (`createStandardCall`).
  * 2. We keep the results. Each message takes its own when its turn comes, and is then committed or retried as usual.
  * 3. A message has no result if it was left out, if its result was dropped, or if the returned list ends before it. If
@@ -166,7 +166,7 @@ class GroupBatch {
   listLaterMessages({ record }: Message<unknown>): readonly Message<string>[] {
     if (this.#callsOneByOne) return [];
     const start = this.messages.findIndex((message) => message.record === record);
-    // The search begins at the head, so a head that must run alone has no followers.
+    // The search begins at the head, so the list is empty for a head that must run alone.
     const end = this.messages.findIndex((message, index) => index >= start && !canShare(message));
     return this.messages.slice(start + 1, end === -1 ? undefined : end);
   }

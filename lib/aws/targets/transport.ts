@@ -147,7 +147,7 @@ export function toSystemAttributes(
 /**
  * Lambda counts the invocations of a chain in X-Ray's header, which the SDK passes on, and stops after about 16
  * (developer guide, "Use Lambda recursive loop detection to prevent infinite loops"). That would strand a busy group,
- * in which each job starts the next. Commands and events carry their trace context in their bodies.
+ * in which each job starts the next. Job messages and events carry their trace context in their bodies.
  */
 export function removeTraceHeader(command: HasMiddleware): void {
   command.middlewareStack.add(

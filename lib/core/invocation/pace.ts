@@ -21,7 +21,7 @@ export class Pace {
   }
 
   /**
-   * Runs work, and notes how long it took unless it throws. Work that throws may run again in the next invocation. If
+   * Runs work, and records how long it took unless it throws. Work that throws may run again in the next invocation. If
    * it counted, it would keep the work behind it from starting every time.
    */
   async measure<T>(work: () => Promise<T>): Promise<T> {

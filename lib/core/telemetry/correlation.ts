@@ -82,7 +82,7 @@ function describeWork(work: TracedWork): Correlation {
   return { ...traceIds, queue, groupId, messageId, sequenceNumber, receiveCount: work.attempt };
 }
 
-/** The job's group replaces that of its command, which is only a hash. */
+/** The job's group replaces that of its message, which is only a hash. */
 export function addJobToCorrelation(fields: JobFields): void {
   const { job, key, groupId, generation, version, attemptId } = fields;
   const work = getWorkStorage().getStore();

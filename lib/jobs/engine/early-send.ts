@@ -22,7 +22,7 @@ export function createEarlySend(backend: Backend): Send {
 }
 
 /**
- * Sends commands and events right after their commit, so that they don't wait for the table's stream.
+ * Sends job messages and events right after their commit, so that they don't wait for the table's stream.
  *
  * This only saves time. The relay may send the same message, and SQS or SNS drops the one that comes second. If they
  * are over 5 minutes apart, the worker's claim or the consumer's inbox recognizes the duplicate.

@@ -1,5 +1,5 @@
 // A worker that crashes can't end its attempt. So whoever finds its expired lease does that: the timer, or the worker
-// to which SQS delivers the command again. The job then waits for a retry, as it does after any other failure.
+// to which SQS delivers the job's message again. The job then waits for a retry, as it does after any other failure.
 
 import { type Failure, fatal, transient } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';

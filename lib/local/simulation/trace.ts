@@ -24,7 +24,10 @@ export interface TraceLine {
   /** The job, table or service that was called. */
   readonly target?: string;
   readonly text: string;
-  /** Details appear only in the full trace: telemetry, the planned faults, marks, and the counters of lines. */
+  /**
+   * Details appear only in the full trace: telemetry, the planned faults, the writes that mark a job as reconciled, and
+   * the counters of semaphores.
+   */
   readonly isDetail?: boolean;
 }
 
@@ -116,7 +119,7 @@ function describeEffect(effect: Effect): Description {
 }
 
 function describeCommit(commit: EffectOf<'commit'>): Description {
-  // A grant begins with the write to its slot, but is about the job.
+  // The transaction that assigns a slot begins with the write to that slot, but is about the job.
   const index = Math.max(
     0,
     commit.writes.findIndex(({ key }) => key['sk'] === 'job'),

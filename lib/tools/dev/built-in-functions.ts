@@ -63,7 +63,9 @@ async function runWakeUps({ getDeployment, signal }: BuiltInSettings): Promise<v
   await worker.run([{ receiver, handler, timeout: invocationTimeout }]);
 }
 
-/** Submits the ticks of schedules every second without looking ahead, so that it stops at once for a reload. */
+/**
+ * Submits the scheduled runs that are due every second without looking ahead, so that it stops at once for a reload.
+ */
 export function runSchedules(
   settings: ScheduleSettings,
   backend: Backend,

@@ -41,7 +41,7 @@ export async function readFunction(
  * Warns if Lambda may take a chain of jobs for an endless loop, which it ends after about 16 invocations (Lambda
  * developer guide, "Use Lambda recursive loop detection to prevent infinite loops").
  *
- * A worker sends the command of its group's next job to its own queue, and the timer and the relay of `postgres` wake
+ * A worker sends the message of its group's next job to its own queue, and the timer and the relay of `postgres` wake
  * themselves.
  */
 export async function checkRecursion(

@@ -42,7 +42,7 @@ export async function startDevWithConsole(settings: DevConsoleSettings): Promise
   const routes = memory && createServiceRoutes(memory, token, source.getSource);
 
   let httpServer: Awaited<ReturnType<typeof startConsoleServer>> | undefined;
-  // The workers need the services to hand their work back, so they stop first.
+  // The workers need the services to return their unfinished work, so they stop first.
   async function stop(): Promise<void> {
     await server[Symbol.asyncDispose]();
     await httpServer?.[Symbol.asyncDispose]();

@@ -1,4 +1,5 @@
-// Answers "why does this group not move?": its line, what the holder waits for, what that waits for, and so on.
+// Answers "why does this group not move?": which job holds the group lock, what that job waits for, what that waits
+// for, and so on.
 
 import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
 import { isGroupSemaphore } from '../../../jobs/row/waiter-keys.ts';

@@ -1,4 +1,4 @@
-// Reads the lines of groups, and says for each why it doesn't move and whether somebody has to act.
+// Reads the semaphores of job groups, and says for each group why it doesn't move and whether somebody has to act.
 
 import type { Store } from '../../../core/ports/store.ts';
 import type { Instant } from '../../../core/time.ts';
@@ -18,7 +18,7 @@ import type { GroupOrLimitName, JobGroupView } from '../jobs/views.ts';
 
 interface GroupFront extends SemaphoreFront, GroupOrLimitName {}
 
-/** Lists the lines in which these jobs wait, each once, in the order of the jobs. */
+/** Lists the keys of the semaphores for which these jobs wait, each once, in the order of the jobs. */
 export function listSemaphoreKeys(items: readonly DueItem[]): readonly string[] {
   return [
     ...new Set(
@@ -28,10 +28,10 @@ export function listSemaphoreKeys(items: readonly DueItem[]): readonly string[] 
 }
 
 /**
- * Reads the groups that failed jobs block, and then those of the other lines.
+ * Reads the groups that failed jobs block, and then the other groups among `semaphoreKeys`.
  *
- * The index `due` already shows that a failed job blocks its group, but for any other group only its line does. So if
- * there are others, at most half of the groups that are read come from the partition `blocked`.
+ * The index `due` already shows that a failed job blocks its group, but for any other group only its semaphore shows
+ * that. So if there are others, at most half of the groups that are read come from the partition `blocked`.
  */
 export async function readGroupFronts(
   store: Store,
@@ -51,7 +51,7 @@ export async function readGroupFronts(
   const fronts = await Promise.all(
     all.slice(0, most).map(async (semaphoreKey) => {
       const front = await readSemaphoreFront(store, semaphoreKey, { holders: 1, waiting: 10 });
-      // A line's key has only a hash of the group's key. Each of its jobs has the key itself.
+      // A semaphore's key has only a hash of the group's key. Each of its jobs has the key itself.
       const member = front.holders.jobs[0] ?? front.waiting.value[0];
       const group = member && findGroup(member);
       return group ? [{ ...front, ...group }] : [];

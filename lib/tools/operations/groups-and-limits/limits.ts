@@ -41,7 +41,7 @@ export function readLimits(
   );
 }
 
-/** Reads the line of one key, or the lines in which some jobs wait. */
+/** Reads the semaphore of one key of a limit, or the semaphores for which some jobs wait. */
 async function readLimit(
   { backend: { store, clock } }: JobSource,
   { name, concurrency, interval, hasKey }: CatalogLimit,
@@ -50,7 +50,7 @@ async function readLimit(
 ): Promise<LimitView> {
   async function readKey(semaphoreKey: string): Promise<readonly LimitKeyView[]> {
     const front = await readSemaphoreFront(store, semaphoreKey, depth);
-    // A line's key has only a hash of the limit's key. Each of its jobs has the key itself.
+    // A semaphore's key has only a hash of the limit's key. Each of its jobs has the key itself.
     const key =
       'key' in of ? of.key : (front.waiting.value[0] ?? front.holders.jobs[0])?.limit?.key;
     if (key === undefined) return [];

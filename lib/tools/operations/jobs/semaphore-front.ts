@@ -1,5 +1,5 @@
-// Reads the front of a line: who has its slots, and the first jobs that wait. A long line costs no more than a short
-// one.
+// Reads the front of a group's or a limit's semaphore: the jobs that hold its slots, and the first jobs that wait. A
+// long waiting list costs no more than a short one.
 
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
@@ -56,7 +56,7 @@ export async function readHolders(
 }
 
 /**
- * Reads the first jobs that wait. Each entry of a line has a copy of its job's state, so their own rows are not read.
+ * Reads the first jobs that wait. Each waiter row has a copy of its job's state, so the jobs' own rows are not read.
  */
 export async function readWaiting(
   store: Store,

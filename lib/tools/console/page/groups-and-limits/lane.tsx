@@ -3,7 +3,7 @@ import type { JobGroupView, JobSummary } from '../../../operations/jobs/views.ts
 import { toAddress } from '../address.ts';
 import { getJobLook, type Tone } from '../components/looks.ts';
 
-// A *lane* is the drawing of a line: the job that has the turn, and those that wait behind it.
+// A *lane* is the drawing of a group: the job that holds the group lock, and those that wait behind it.
 
 const toJob = ({ id }: JobSummary) => toAddress({ kind: 'job', id });
 

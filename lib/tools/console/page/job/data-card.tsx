@@ -9,7 +9,7 @@ import { Unreadable } from '../components/read-result.tsx';
 import { useSource } from '../shell/source.ts';
 import { type DataAccess, Revealed } from './data-access.tsx';
 
-/** The input and the output of a job, and whatever else it was given or has noted. */
+/** The input and the output of a job, and whatever else it was given or has recorded. */
 export function DataCard({ job, access }: { job: JobSummary; access: DataAccess }) {
   const input = access.answer?.data.input;
   const copy = input && input.kind !== 'failed' && (
