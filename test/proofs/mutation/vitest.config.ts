@@ -34,7 +34,7 @@ export default defineConfig({
       // These need a server.
       '**/*.{aws,browser,emulator,postgres}.test.ts',
       // Four slow files stay. They take a few seconds each, and some rules have no other test.
-      '**/!(rates|receives|unfinished-follow-ups|freeze-at-every-step).slow.test.ts',
+      '**/!(rates|receives|unfinished-reconciling|freeze-at-every-step).slow.test.ts',
     ],
     isolate: false,
     bail: 1,
