@@ -96,14 +96,14 @@ async function deploy() {
     signal: shutdown.signal,
     emit: (event) => 'reason' in event && console.log(event),
   });
-  const { 'job-export.fifo': commands, 'audit.fifo': events } = queues;
-  const workers = new Workers([commands?.url ?? '', events?.url ?? ''], {
+  const { 'job-export.fifo': jobQueue, 'audit.fifo': events } = queues;
+  const workers = new Workers([jobQueue?.url ?? '', events?.url ?? ''], {
     ...process.env,
     NODE_COMPILE_CACHE: resolve('node_modules/.cache/compiled'),
     DATASETS_FOLDER: datasets,
     LANEKEEPER_TABLES: JSON.stringify(tables),
     LANEKEEPER_BUCKET: bucket,
-    LANEKEEPER_TARGETS: JSON.stringify({ ...targets, 'dead-letters': commands?.deadLetters }),
+    LANEKEEPER_TARGETS: JSON.stringify({ ...targets, 'dead-letters': jobQueue?.deadLetters }),
   });
   return {
     backend,
@@ -210,7 +210,7 @@ async function readEndedJob(jobs: JobClient, key: string) {
 /** Runs the sweeper with its clock set ahead, so that every cleanup is due. Returns the number of deleted objects. */
 async function sweep(backend: Backend): Promise<number> {
   const context = { getRemainingTimeInMillis: () => 600_000 } as Context;
-  // A job reaches the sweeper only after its follow-up, which the relay may not have done yet.
+  // A job reaches the sweeper only after its reconciliation, which the relay may not have done yet.
   await timerHandler(runAhead(backend, () => hours(1)))({}, context);
   let orphanCount = 0;
   for (const offset of [hours(1), days(2)]) {

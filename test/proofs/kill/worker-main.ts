@@ -11,7 +11,7 @@ import { runWorkerProcess } from '../../../lib/worker/start-worker.ts';
 import type { QueueHandler } from '../../../lib/worker/worker.ts';
 import { leaseDuration, type Report, reportDescriptor } from './workers.ts';
 
-const [commandQueue = '', eventQueue = ''] = process.argv.slice(2);
+const [jobQueue = '', eventQueue = ''] = process.argv.slice(2);
 
 /** The write is synchronous, so a kill can't lose a report. */
 const report = (entry: Report) => writeSync(reportDescriptor, `${JSON.stringify(entry)}\n`);
@@ -24,16 +24,16 @@ const job = wrapRun(getDefinition(exportJob), async (attempt, run) => {
   // This leaves an orphan for the sweeper, however the attempt ends.
   await attempt.writeFile('scratch.txt', id, { contentType: 'text/plain' });
   await pause();
-  const ending = await run(attempt);
+  const outcome = await run(attempt);
   await pause();
-  return ending;
+  return outcome;
 });
 const runJob = createHandlerOn(job, onAws());
 
-const handleCommand: QueueHandler = (event, context) => {
+const handleJobMessage: QueueHandler = (event, context) => {
   const { body } = event.Records[0] as SQSRecord;
   const id: string = JSON.parse(body).subject;
-  report({ kind: 'command', id });
+  report({ kind: 'job-message', id });
   // The job's code can't report this, because a step never returns once its attempt is over.
   return runJob(event, context).finally(() => report({ kind: 'returned', id }));
 };
@@ -45,5 +45,5 @@ const handleEvent: QueueHandler = ({ Records }) => {
 // The worker must not outlive a test that was killed itself.
 process.on('disconnect', () => process.exit(1)).channel?.unref();
 
-const queues = { [commandQueue]: handleCommand, [eventQueue]: handleEvent };
+const queues = { [jobQueue]: handleJobMessage, [eventQueue]: handleEvent };
 await runWorkerProcess({ queues, shutdownTimeout: seconds(0.2) }, { leaseDuration });

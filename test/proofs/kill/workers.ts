@@ -17,7 +17,7 @@ export type Signal = (typeof signals)[number];
 /** `id` is that of a job, except in the report of an event. */
 export type Report = { readonly id: string } & (
   | { readonly kind: 'started'; readonly generation: number; readonly time: number }
-  | { readonly kind: 'command' | 'returned' | 'event' }
+  | { readonly kind: 'job-message' | 'returned' | 'event' }
 );
 
 export interface Fault {
@@ -53,10 +53,10 @@ export class Workers {
 
   /** Sends the signal to a random worker. Returns false if none is suitable. */
   trySignal(signal: Signal, mustBeBusy: boolean): boolean {
-    const candidates = [...this.#workers].filter(
+    const suitableWorkers = [...this.#workers].filter(
       ({ state, attempts }) => state === 'running' && (attempts.size > 0 || !mustBeBusy),
     );
-    const worker = candidates[Math.floor(Math.random() * candidates.length)];
+    const worker = suitableWorkers[Math.floor(Math.random() * suitableWorkers.length)];
     if (worker === undefined) return false;
     this.faults.push({ signal, time: Date.now(), attempts: new Map(worker.attempts) });
     worker.state = signal;

@@ -70,7 +70,7 @@ async function runThroughOutage(): Promise<void> {
   console.log('The job succeeded in generation 1.');
 }
 
-/** Submits the job, which also sends its command. */
+/** Submits the job, which also sends the job's message. */
 async function submitJob() {
   const { backend, settings, connectVia } = await createTestResources();
   const submission = await createJobs(stopClock(backend)).submit(job, {

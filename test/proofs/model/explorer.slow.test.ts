@@ -57,7 +57,7 @@ describe('every state of the job model', () => {
       'operator: step-missing',
       'operator: woken',
       'relay: idle',
-      'relay: marks',
+      'relay: marks as reconciled',
       'running: committed',
       'running: committed earlier',
       'running: renewal confirmed',

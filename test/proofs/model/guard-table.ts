@@ -25,11 +25,11 @@ const countersRise = 'generation and version never fall';
 const crashDecides = 'a crash cancels its job';
 const leaseGrows = 'a lease is never shortened';
 const staysDue = 'a job is due';
-const newestCommand = 'only the newest command';
+const newestJobMessage = 'only the newest job message';
 const noMissedNotification = 'a job never waits for a notification';
 const versionChanges = 'the version changes exactly';
 
-/** These protect lines, counters, batches of children and the timer's postponement, which the model doesn't have. */
+/** These protect semaphores, counters, child batches and the timer's postponement, which the model doesn't have. */
 export const guardsOutsideModel = [
   'schedule-position',
   'slot-free',
@@ -51,7 +51,7 @@ export const guardTable: readonly GuardEntry[] = [
   ['a submission', 'absent', countersRise, 'erasures'],
 
   ['a claim', 'incarnation', sameIncarnation, 'resubmits'],
-  ['a claim', 'queued-version', newestCommand, 'erasures'],
+  ['a claim', 'queued-version', newestJobMessage, 'erasures'],
   ['a claim', 'status', finalStatus, 'resubmits'],
   ['a claim', 'schema'],
   ['a claim', 'code-version', 'older code never', 'deployments'],
@@ -122,7 +122,7 @@ export const guardTable: readonly GuardEntry[] = [
   ['an operator’s retry by force', 'incarnation', sameIncarnation, 'resubmits'],
   ['an operator’s retry by force', 'version', finalStatus, 'resubmits'],
 
-  ['an operator’s retry of a waiting job', 'incarnation', sameIncarnation, 'marks'],
+  ['an operator’s retry of a waiting job', 'incarnation', sameIncarnation, 'reconciliations'],
   ['an operator’s retry of a waiting job', 'version', finalStatus, 'resubmits'],
 
   ['an operator’s retry of a failed job', 'incarnation', sameIncarnation, 'resubmits'],
@@ -138,11 +138,16 @@ export const guardTable: readonly GuardEntry[] = [
   ['an erasure', 'received', 'a job that keeps a notification', 'notifiedFailures'],
   ['an erasure', 'version', 'a job is erased once', 'erasures'],
 
-  ['the relay’s mark', 'incarnation', sameIncarnation, 'marks'],
-  ['the relay’s mark', 'version', staysDue, 'marks'],
+  [
+    'the relay’s write that marks a job as reconciled',
+    'incarnation',
+    sameIncarnation,
+    'reconciliations',
+  ],
+  ['the relay’s write that marks a job as reconciled', 'version', staysDue, 'reconciliations'],
 
-  ['the sweeper’s mark', 'incarnation'],
-  ['the sweeper’s mark', 'version', staysDue, 'retriedSweeps'],
+  ['the sweeper’s write that records a sweep', 'incarnation'],
+  ['the sweeper’s write that records a sweep', 'version', staysDue, 'retriedSweeps'],
 
   ['the save of a step', 'incarnation', sameIncarnation, 'reusedKeys'],
   ['the save of a step', 'generation', 'a saved step never changes', 'steps'],

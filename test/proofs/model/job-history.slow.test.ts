@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { hours, minutes, seconds } from '../../../lib/index.ts';
 import type { OperatorAction } from '../../../lib/jobs/client/operator-actions.ts';
 import { failure } from './attempt.ts';
-import { type Delivery, type EndingPlan, type HistoryStep, JobHistory } from './job-history.ts';
+import { type Delivery, type HistoryStep, JobHistory, type OutcomePlan } from './job-history.ts';
 
 const worker = fc.constantFrom(0, 1, 2);
 const reason = fc.constant(undefined);
@@ -11,7 +11,7 @@ const delivery = fc.oneof(
   { weight: 4, arbitrary: fc.constant<Delivery>('arrives') },
   { weight: 1, arbitrary: fc.constantFrom<Delivery>('response-lost', 'request-lost') },
 );
-const plan = fc.oneof<fc.Arbitrary<EndingPlan>[]>(
+const plan = fc.oneof<fc.Arbitrary<OutcomePlan>[]>(
   fc.record({ kind: fc.constant('succeeded'), uploadIndex: fc.constantFrom(-1, -2) }),
   fc.constant({ kind: 'failed', failure }),
   fc
@@ -40,7 +40,7 @@ const anyStep = fc.oneof<fc.WeightedArbitrary<HistoryStep>[]>(
     weight: 3,
     arbitrary: fc.record({ kind: fc.constant('duplicate'), age: fc.constantFrom(0, 1, 2, 4) }),
   },
-  { weight: 6, arbitrary: fc.record({ kind: fc.constantFrom('wake', 'mark') }) },
+  { weight: 6, arbitrary: fc.record({ kind: fc.constantFrom('wake', 'reconcile') }) },
   { weight: 5, arbitrary: fc.record({ kind: fc.constant('operator'), action }) },
   {
     weight: 5,

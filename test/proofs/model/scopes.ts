@@ -20,8 +20,8 @@ export interface Scope {
   readonly startHour: number;
   /** The job begins with this many crashes, so that few attempts can reach the limit. */
   readonly crashes: number;
-  /** Whether the relay publishes the job's events and marks its row, and the sweeper cleans up after it. */
-  readonly hasMarks: boolean;
+  /** Whether the relay publishes the job's events and marks it as reconciled, and the sweeper cleans up after it. */
+  readonly hasReconciliation: boolean;
   /** How often the job is created. Its row is deleted in between. */
   readonly incarnations: number;
 }
@@ -53,7 +53,7 @@ const base: Scope = {
   codeVersions: [1],
   startHour: 0,
   crashes: 0,
-  hasMarks: false,
+  hasReconciliation: false,
   incarnations: 1,
 };
 
@@ -81,23 +81,23 @@ export const scopes = {
     attempts: 2,
     workerActions: ['succeed', 'fail'],
     operatorActions: [retry, erase],
-    hasMarks: true,
+    hasReconciliation: true,
   },
   erasedFiles: {
     ...base,
     attempts: 2,
     workerActions: ['upload', 'succeed'],
     operatorActions: [eraseFromCode, erase],
-    hasMarks: true,
+    hasReconciliation: true,
   },
-  sweeps: { ...base, workerActions: ['upload', 'succeed', 'fail'], hasMarks: true },
+  sweeps: { ...base, workerActions: ['upload', 'succeed', 'fail'], hasReconciliation: true },
   retriedSweeps: {
     ...base,
     attempts: 2,
     clockHours: [0],
     workerActions: ['upload', 'fail'],
     operatorActions: [retry],
-    hasMarks: true,
+    hasReconciliation: true,
   },
   incarnations: {
     ...base,
@@ -112,13 +112,13 @@ export const scopes = {
     workerActions: ['succeed', 'fail'],
     operatorActions: [cancel, force, forceRetry],
   },
-  marks: {
+  reconciliations: {
     ...base,
     incarnations: 2,
     clockHours: [0],
     workerActions: ['succeed', 'fail', 'retry'],
     operatorActions: [retry],
-    hasMarks: true,
+    hasReconciliation: true,
   },
   steps: { ...base, workerActions: ['step', 'retry'] },
   repeatedSteps: {
@@ -134,7 +134,7 @@ export const scopes = {
     clockHours: [0],
     workerActions: ['upload', 'step', 'wait', 'succeed'],
     operatorActions: [cancel],
-    hasMarks: true,
+    hasReconciliation: true,
   },
   waits: { ...base, attempts: 2, workerActions: ['wait', 'retry'], notifications: [approval('a')] },
   twoWaits: {
@@ -168,7 +168,7 @@ export const scopes = {
     workerActions: ['step', 'fail-unexpectedly'],
     operatorActions: [retryFromStep, erase],
     notifications: [approval('a'), approval('b')],
-    hasMarks: true,
+    hasReconciliation: true,
   },
   reusedKeys: {
     ...base,

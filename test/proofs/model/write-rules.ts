@@ -9,7 +9,7 @@ export type Writer =
   | {
       readonly kind: 'claimer';
       readonly attemptId: string;
-      /** Of its command. */
+      /** Of its job message. */
       readonly version: number;
       readonly codeVersion?: number;
     }
@@ -44,7 +44,7 @@ const rules: Readonly<Record<string, (write: CommittedWrite) => boolean>> = {
     writer.kind !== 'finder' ||
     (before.status === 'running' && before.leaseUntil + durations.clockSkew < writer.now),
 
-  'only the newest command runs a job': ({ before, writer }) =>
+  'only the newest job message runs a job': ({ before, writer }) =>
     writer.kind !== 'claimer' || writer.version === before.queuedVersion,
 
   'a cancel request prevents new attempts': ({ before, after, writer }) =>

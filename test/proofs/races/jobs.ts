@@ -14,13 +14,13 @@ type Limit = { concurrency: number; rate?: { count: number; per: Duration } };
 
 function defineKind(
   name: string,
-  lines: { group?: (input: { group: string }) => string; limit?: Limit },
+  semaphores: { group?: (input: { group: string }) => string; limit?: Limit },
 ) {
   return defineJob({
     name,
     input,
     retention: days(30),
-    ...lines,
+    ...semaphores,
     async run(job) {
       const action = job.generation === 1 ? job.input.first : undefined;
       if (job.input.first === 'sleep') await job.sleep('pause', hours(5));
@@ -72,7 +72,7 @@ function createTools(stage: Stage, kind: typeof plain) {
     stage,
     store: stage.store,
     submit: (key: string, input: Input = {}) => stage.client().submit(kind, { key, input }),
-    /** The jobs join their line in one transaction, even if it is idle. */
+    /** The jobs join the waiting list in one transaction, even if their group or limit is idle. */
     submitTogether: (...keys: readonly string[]) =>
       stage.client().submitMany(
         kind,

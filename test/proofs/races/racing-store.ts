@@ -18,7 +18,7 @@ export const toRow =
   ({ key }) =>
     pattern.test(`${key['pk']} ${key['sk']}`);
 
-/** Selects the writes that create a job: its row and its entry. */
+/** Selects the writes that create a job: its row and its waiter row. */
 export const creating =
   (key: string): WriteFilter =>
   (write) =>

@@ -97,7 +97,7 @@ describe('the events of a job', () => {
   );
 
   it(
-    'are published if the mark of an earlier job with its key arrives late',
+    'are published if the write that marks an earlier job with its key as reconciled arrives late',
     race(plain, async ({ stage, store, submit }) => {
       await submit('a');
       await stage.work();
@@ -132,7 +132,7 @@ describe('a failed job that is retried', () => {
   );
 
   it(
-    'runs although the mark of its failure arrives late',
+    'runs although the write that marks its failure as reconciled arrives late',
     race(plain, async ({ stage, store, submit, retry }) => {
       await submit('a', { first: 'fail' });
       await stage.work();

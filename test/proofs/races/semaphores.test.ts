@@ -11,7 +11,7 @@ import { grouped, groupedAndLimited, limited, race, rated } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';
 
 const slot = toRow(/ slot#/);
-const entry = toRow(/ waiting#/);
+const waiter = toRow(/ waiting#/);
 const completion = (write: StoreWrite) =>
   write.kind === 'update' && Object(write.set).status === 'succeeded';
 
@@ -63,10 +63,10 @@ describe('the order of a group', () => {
   );
 
   it(
-    'holds if a job is submitted again before its entry is visible',
+    'holds if a job is submitted again before its waiter row is visible',
     race(grouped, async ({ stage, store, submit, submitTogether }) => {
       const submitInOrder = () => submit('a').then(() => submit('c'));
-      store.hide(entry);
+      store.hide(waiter);
       await submitTogether('a', 'b');
       // The caller is told to try again.
       await submitInOrder().catch(() => undefined);
@@ -80,10 +80,10 @@ describe('the order of a group', () => {
   );
 
   it(
-    'holds if a list is submitted again before the entry of its last job is visible',
+    'holds if a list is submitted again before the waiter row of its last job is visible',
     race(grouped, async ({ stage, store, submit, submitTogether }) => {
       const submitInOrder = () => submitTogether('a', 'b').then(() => submit('c'));
-      store.hide((write) => entry(write) && creating('b')(write));
+      store.hide((write) => waiter(write) && creating('b')(write));
       await submitTogether('a', 'b');
       await submitInOrder().catch(() => undefined);
       await stage.settle();
@@ -97,7 +97,7 @@ describe('the order of a group', () => {
   );
 
   it(
-    'holds if a new job finds the turn free while others wait',
+    'holds if a new job finds the group lock free while others wait',
     race(grouped, async ({ stage, submit, submitTogether }) => {
       await submitTogether('a', 'b');
       await submit('c');
@@ -109,14 +109,14 @@ describe('the order of a group', () => {
   );
 
   it(
-    'holds if the audit finds an entry before its job is visible',
+    'holds if the stall check finds a waiter row before its job is visible',
     race(grouped, async ({ stage, store, submit }) => {
       await submit('holder');
       await submit('a');
       await stage.relay('a');
       store.hide(toRow(/^job#/));
       await submit('b');
-      await stage.audit();
+      await stage.runStallCheck();
 
       store.reveal();
       await submit('c');
@@ -157,7 +157,7 @@ describe('a slot', () => {
   );
 
   it(
-    'does not go to a job that was cancelled after the line was read',
+    'does not go to a job that was cancelled after the waiting list was read',
     race(grouped, async ({ stage, store, submit, cancel }) => {
       for (const key of ['holder', 'a', 'b']) await submit(key);
       await cancel('holder');
@@ -171,7 +171,7 @@ describe('a slot', () => {
   );
 
   it(
-    'does not go to a cancelled job whose entry somebody has put back',
+    'does not go to a cancelled job whose waiter row somebody has put back',
     race(grouped, async ({ stage, store, submit, cancel }) => {
       await submit('holder');
       await submit('a');
@@ -220,7 +220,7 @@ describe('a slot', () => {
   );
 
   it(
-    'is not taken by a job that waits for its turn',
+    'is not taken by a job that waits for its group lock',
     race(groupedAndLimited, async ({ stage, submit }) => {
       await submit('sleeper', { first: 'sleep' });
       await stage.settle();
@@ -250,7 +250,7 @@ describe('a slot', () => {
 
 describe('a slot under a slow rate', () => {
   it(
-    'goes to one of two callers who both find the line idle',
+    'goes to one of two callers who both find the limit idle',
     race(rated, async ({ stage, store, submit }) => {
       store.before(slot, () => submit('b'));
 
@@ -295,7 +295,7 @@ describe('a slot under a slow rate', () => {
 
 describe('a waiting job', () => {
   it(
-    'starts if it joins an idle line',
+    'starts if it joins an idle group',
     race(grouped, async ({ stage, submitTogether }) => {
       await submitTogether('a', 'b');
 
@@ -321,9 +321,9 @@ describe('a waiting job', () => {
   );
 
   it(
-    'starts if the relay sees it before its entry',
+    'starts if the relay sees it before its waiter row',
     race(grouped, async ({ stage, store, submitTogether }) => {
-      store.hide(entry);
+      store.hide(waiter);
       await submitTogether('a', 'b');
       await stage.settle();
 
@@ -365,7 +365,7 @@ describe('a waiting job', () => {
   );
 
   it(
-    'starts after the audit if somebody has deleted the holder',
+    'starts after the stall check if somebody has deleted the holder',
     race(grouped, async ({ stage, store, submit }) => {
       await submit('holder');
       await submit('a');
@@ -374,7 +374,7 @@ describe('a waiting job', () => {
       await stage.settle();
       expect(stage.started).toEqual([]);
 
-      await stage.audit();
+      await stage.runStallCheck();
       await stage.settle();
 
       expect(stage.started).toEqual(['a']);

@@ -35,7 +35,7 @@ export class Stage {
   readonly #kinds: readonly Job[];
   /** The rows that the stream has reported, or lost. */
   readonly #reported = new Set<string>();
-  #commands: { readonly key: string; readonly body: string }[] = [];
+  #jobMessages: { readonly key: string; readonly body: string }[] = [];
   #beforeEvent: (() => Promise<unknown>) | undefined;
   readonly store = new RacingStore(this.#base.store);
   /** The keys of the jobs that workers have claimed, in order. */
@@ -102,16 +102,16 @@ export class Stage {
     await relayHandler(this.backend())(batch, createContext(this.#base));
   }
 
-  /** Gives a worker the commands of one job, or of all jobs, until none is left. */
+  /** Gives a worker the job messages of one job, or of all jobs, until none is left. */
   async work(key?: string): Promise<void> {
-    const command = this.#commands.find((each) => key === undefined || each.key === key);
-    if (command === undefined) return;
-    this.#commands = this.#commands.filter(({ body }) => body !== command.body);
+    const jobMessage = this.#jobMessages.find((each) => key === undefined || each.key === key);
+    if (jobMessage === undefined) return;
+    this.#jobMessages = this.#jobMessages.filter(({ body }) => body !== jobMessage.body);
     const observe: Backend['observe'] = ({ kind }) => {
-      if (kind === 'job-claimed') this.started.push(command.key);
+      if (kind === 'job-claimed') this.started.push(jobMessage.key);
     };
     const handler = createHandlerOn(this.#kinds, { ...this.backend(), observe });
-    const batch = createSqsEvent(createRecord('A1', { body: command.body }));
+    const batch = createSqsEvent(createRecord('A1', { body: jobMessage.body }));
     await handler(batch, createContext(this.#base, minutes(15)));
     await this.work(key);
   }
@@ -123,13 +123,13 @@ export class Stage {
         (each) => each.needsRelay && !this.#reported.has(formatChange(each)),
       );
       if (job !== undefined) await this.relay(job.key);
-      else if (this.#commands.length > 0) await this.work();
+      else if (this.#jobMessages.length > 0) await this.work();
       else return;
     }
     throw new Error('the jobs keep changing');
   }
 
-  /** Runs the timer once it is sure to find what the relay has left. That is too early for a repair of a line. */
+  /** Runs the timer once it is sure to find what the relay has left. That is too early for a repair of a semaphore. */
   async runTimer(): Promise<void> {
     this.advance(minutes(4));
     await timerHandler(this.backend())({}, createContext(this.#base));
@@ -140,8 +140,8 @@ export class Stage {
     await this.settle();
   }
 
-  /** Runs the timer at the start of an hour, when the waiting jobs are old enough for its audit. */
-  async audit(): Promise<void> {
+  /** Runs the timer at the start of an hour, when the waiting jobs are old enough for its stall check. */
+  async runStallCheck(): Promise<void> {
     this.advance((hours(2) - (this.#base.clock.now() % hours(1))) as Duration);
     await timerHandler(this.backend())({}, createContext(this.#base));
   }
@@ -158,9 +158,9 @@ export class Stage {
     store.deleteExpired(end / 1_000);
   }
 
-  /** Loses all commands and stream records that are on their way. */
+  /** Loses all job messages and stream records that are on their way. */
   loseMessages(): void {
-    this.#commands = [];
+    this.#jobMessages = [];
     for (const job of this.#listJobs()) this.#reported.add(formatChange(job));
   }
 
@@ -177,7 +177,7 @@ export class Stage {
       await action?.();
       if (this.isEventTargetDown) return { kind: 'outage', reason: 'the target is down' };
       this.#events.set(id, `${key} ${type.split('.').at(-1)}`);
-    } else if (target !== targets.wakeUps) this.#commands.push({ key, body });
+    } else if (target !== targets.wakeUps) this.#jobMessages.push({ key, body });
     return { kind: 'sent' };
   }
 

@@ -3,7 +3,7 @@ import type { Mutants } from './mutants.ts';
 /** Deliberate bugs by which healthy work pays for other work. */
 export const neighbourMutants: Mutants = {
   // The messages behind a failed one always return together, and use up their receives.
-  'followers-return-together': [
+  'later-messages-return-together': [
     { file: 'lib/batch/receives.ts', find: 'Math.floor(gap / seconds(1))', replace: '0' },
   ],
 

@@ -1,27 +1,27 @@
 import type { Mutants } from './mutants.ts';
 
-const line = 'lib/jobs/semaphores/semaphore.ts';
+const semaphore = 'lib/jobs/semaphores/semaphore.ts';
 const reconcileJob = 'lib/jobs/outbox/reconcile-job.ts';
 const transitions = 'lib/jobs/transitions.ts';
 
 /** Deliberate bugs in groups, limits and children. */
 export const semaphoreMutants: Mutants = {
-  // The turn goes to the job that joined last.
-  'last-entry-goes-first': [
+  // The group lock goes to the job that joined last.
+  'last-waiter-goes-first': [
     {
-      file: line,
+      file: semaphore,
       find: 'const eligibleJobs = waiters',
       replace: 'const eligibleJobs = waiters.toReversed()',
     },
   ],
 
-  // A new job takes a free turn although others are waiting for it.
-  'shortcut-ignores-entries': [
+  // A new job takes a free group lock although others are waiting for it.
+  'shortcut-ignores-waiters': [
     { file: 'lib/jobs/semaphores/join-semaphore.ts', find: 'waiters.length > 0 || ', replace: '' },
   ],
 
-  // Of the jobs of one transaction, the one that is visible first gets the turn.
-  'earlier-entries-unchecked': [
+  // Of the jobs of one transaction, the one that is visible first gets the group lock.
+  'earlier-waiters-unchecked': [
     {
       file: 'lib/jobs/semaphores/assign-slots.ts',
       find: ', ...orderChecks',
@@ -29,18 +29,19 @@ export const semaphoreMutants: Mutants = {
     },
   ],
 
-  // A worker passes the turn on before its job's event is published.
-  'turn-passed-before-event': [
+  // A worker passes the group lock on before its job's event is published.
+  'group-lock-passed-before-event': [
     { file: 'lib/jobs/handler/hand-over.ts', find: 'gaveUpGroupLock ? ', replace: 'false ? ' },
   ],
 
-  // The relay and the timer pass the turn on although the topic has not accepted the job's event.
-  'turn-passed-after-failed-send': [
+  // The relay and the timer pass the group lock on although the topic has not accepted the job's event.
+  'group-lock-passed-after-failed-send': [
     { file: reconcileJob, find: 'failure === undefined ? undefined', replace: 'true ? undefined' },
   ],
 
-  // The turn is kept for an event that was not accepted, but the mark forgets to pass it on later.
-  'mark-forgets-turn': [
+  // The group lock is kept for an event that was not accepted, but the write that marks the job as reconciled forgets
+  // that the lock has to be passed on later.
+  'reconciled-update-forgets-group-lock': [
     {
       file: reconcileJob,
       find: 'const slotsToRelease = findPostponedReleases(job, publishResult);',
@@ -55,7 +56,7 @@ export const semaphoreMutants: Mutants = {
 
   // A limit lets one job too many run.
   'limit-has-extra-slot': [
-    { file: line, find: 'limit?.concurrency ?? 1', replace: '(limit?.concurrency ?? 0) + 1' },
+    { file: semaphore, find: 'limit?.concurrency ?? 1', replace: '(limit?.concurrency ?? 0) + 1' },
   ],
 
   // A worker claims a job under a rate at once.
@@ -82,7 +83,7 @@ export const semaphoreMutants: Mutants = {
   ],
 
   // The next job of a rate has to wait until this one has ended.
-  'start-never-noted': [
+  'start-never-recorded': [
     {
       file: 'lib/jobs/handler/job-handler.ts',
       find: 'makeRoomUnderRate(engine, job, context),',
@@ -95,7 +96,7 @@ export const semaphoreMutants: Mutants = {
     { file: transitions, find: "{ wakeAt }), ...giveUp(job, ['slot'])", replace: '{ wakeAt })' },
   ],
 
-  // A parent goes on when one child of each batch has ended.
+  // A parent goes on when one child of each child batch has ended.
   'parent-woken-by-first-child': [
     { file: 'lib/jobs/row/child-batches.ts', find: 'children.every(', replace: 'children.some(' },
   ],

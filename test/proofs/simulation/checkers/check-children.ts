@@ -13,7 +13,7 @@ export function createChildrenChecker(): Checker {
     if (parent === undefined) return undefined;
     const key = `${parent.incarnation} ${parent.step}`;
     const family = families.get(key) ?? new Map<string, JobRow>();
-    const position = `${parent.index} of batch ${parent.batch}`;
+    const position = `${parent.index} of child batch ${parent.batch}`;
     const earlier = family.get(position) ?? child;
     families.set(key, family.set(position, child));
     if (earlier.incarnation === child.incarnation) return undefined;

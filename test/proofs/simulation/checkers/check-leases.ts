@@ -60,7 +60,7 @@ export function createOutageChecker(parts: LocalParts): Checker {
     checkTelemetry(event) {
       if (event.kind === 'job-claimed') started.add(event.attemptId);
       if (event.kind !== 'lease-expired' || hadOtherCause()) return undefined;
-      return `job ${event.job} was told to stop, although no other worker could get its command`;
+      return `job ${event.job} was told to stop, although no other worker could get its message`;
     },
     checkJobChange(change) {
       const { actor, before } = change;
@@ -71,7 +71,7 @@ export function createOutageChecker(parts: LocalParts): Checker {
   };
 }
 
-/** A scenario can also write a crash from outside, even while SQS hides the job's command. */
+/** A scenario can also write a crash from outside, even while SQS hides the job's message. */
 function isCrashInContainer(parts: LocalParts, change: JobChange): boolean {
   const { actor, before } = change;
   return isCrash(change) && actor !== 'outside' && findContainerJob(parts, before) !== undefined;

@@ -37,7 +37,10 @@ export function createGroupLockChecker(parts: LocalParts): Checker {
   };
 }
 
-/** Checks that no job gets its turn before one that was waiting when it joined, or that is before it in one transaction. */
+/**
+ * Checks that no job gets its group lock before one that was waiting when it joined, or that is before it in one
+ * transaction.
+ */
 export function createOrderChecker({ store }: LocalParts): Checker {
   /** By job id, in the order of joining. */
   const waiting = new Map<string, { readonly job: JobRow; readonly ahead: readonly JobRow[] }>();
@@ -63,7 +66,7 @@ export function createOrderChecker({ store }: LocalParts): Checker {
     const overtaken = waiting.get(job.id)?.ahead.find(isStillWaiting);
     waiting.delete(job.id);
     if (overtaken === undefined || hasEnded(job)) return undefined;
-    return `job ${job.id} got its turn before job ${overtaken.id}, which was ahead of it`;
+    return `job ${job.id} got its group lock before job ${overtaken.id}, which was ahead of it`;
   }
 
   return {
@@ -78,12 +81,12 @@ export function createOrderChecker({ store }: LocalParts): Checker {
 
 /** Checks that no more jobs of a key are running than its limit allows. */
 export function createConcurrencyChecker(parts: LocalParts): Checker {
-  const runningByLine = new Map<string, Set<string>>();
+  const runningBySemaphore = new Map<string, Set<string>>();
   return {
     checkJobChange({ after: job }) {
       if (job.limit === undefined) return undefined;
-      const running = runningByLine.get(job.limit.pk) ?? new Set();
-      runningByLine.set(job.limit.pk, running);
+      const running = runningBySemaphore.get(job.limit.pk) ?? new Set();
+      runningBySemaphore.set(job.limit.pk, running);
       if (job.status === 'running') running.add(job.id);
       else running.delete(job.id);
       const concurrency = findDefinition(parts, job)?.limit?.concurrency ?? Infinity;
@@ -96,7 +99,7 @@ export function createConcurrencyChecker(parts: LocalParts): Checker {
 /** Checks that the real starts under a rate are never closer together than it allows. */
 export function createRateChecker(parts: LocalParts): Checker {
   /** The newest comes first. */
-  const startsByLine = new Map<string, readonly number[]>();
+  const startsBySemaphore = new Map<string, readonly number[]>();
   /** Two workers' clocks may differ, and a start follows its time by the duration of the claim. */
   const tolerance = durations.clockSkew + durations.requestTimeout;
   return {
@@ -106,8 +109,8 @@ export function createRateChecker(parts: LocalParts): Checker {
       // A scenario can claim a job from outside without ever running it.
       if (!limit || !interval || !isClaim(change) || !isJobWorker(change.actor)) return undefined;
       const now = parts.clock.now();
-      const starts = startsByLine.get(limit.pk) ?? [];
-      startsByLine.set(limit.pk, [now, ...starts]);
+      const starts = startsBySemaphore.get(limit.pk) ?? [];
+      startsBySemaphore.set(limit.pk, [now, ...starts]);
       const index = starts.findIndex((time, n) => now - time + tolerance < (n + 1) * interval);
       if (index < 0) return undefined;
       return `job ${id} is one of ${index + 2} starts within ${now - Number(starts[index])} ms, under a rate of one in ${interval} ms`;
@@ -117,7 +120,7 @@ export function createRateChecker(parts: LocalParts): Checker {
 
 /** Checks that a worker takes a time of its own from the rate for each start, and doesn't start the job before it. */
 export function createStartTimeChecker(): Checker {
-  /** The times that each worker has taken from each line, and not used yet. */
+  /** The times that each worker has taken from each limit's rate, and not used yet. */
   const unusedTimes = new Map<string, readonly number[]>();
   return {
     checkEffect(effect): undefined {
@@ -156,24 +159,26 @@ function listSemaphoreRows({ store }: LocalParts, prefix: string) {
   return store.rawRows(tables.jobs).filter(({ sk }) => String(sk).startsWith(prefix));
 }
 
-/** Describes a line in which jobs wait although no slot is taken. Only the timer's audit would still move it. */
+/** Describes a semaphore in which jobs wait although no slot is taken. Only the stall check would still move it. */
 export function findStalledSemaphore(parts: LocalParts): string | undefined {
-  const busyLines = new Set(listSemaphoreRows(parts, 'slot#').map(({ pk }) => pk));
-  const waiterKey = listSemaphoreRows(parts, waiterPrefix).find(({ pk }) => !busyLines.has(pk));
+  const busySemaphores = new Set(listSemaphoreRows(parts, 'slot#').map(({ pk }) => pk));
+  const waiterKey = listSemaphoreRows(parts, waiterPrefix).find(
+    ({ pk }) => !busySemaphores.has(pk),
+  );
   return (
-    waiterKey && `job ${Object(waiterKey['job']).id} waits in a line in which no slot is taken`
+    waiterKey && `job ${Object(waiterKey['job']).id} waits in a semaphore in which no slot is taken`
   );
 }
 
-/** Returns the lines of the groups that a failed job blocks. */
+/** Returns the semaphore keys of the groups that a failed job blocks. */
 export function findBlockedGroups(jobs: readonly JobRow[]): ReadonlySet<unknown> {
   return new Set(jobs.flatMap((job) => (job.status === 'failed' && job.groupLock?.pk) || []));
 }
 
-/** Describes the slots and entries that exist. Once no work is left, only a group that is held up may have any. */
+/** Describes the slot and waiter rows that exist. Once no work is left, only a group that is held up may have any. */
 export function findSemaphoreLeftovers(parts: LocalParts): readonly string[] {
   const heldGroups = new Set<unknown>(readLocalJobs(parts).map(({ groupLock }) => groupLock?.pk));
   return [...listSemaphoreRows(parts, 'slot#'), ...listSemaphoreRows(parts, waiterPrefix)]
     .filter(({ pk }) => !heldGroups.has(pk))
-    .map(({ pk, sk }) => `the line ${pk} still has the row ${sk}`);
+    .map(({ pk, sk }) => `the semaphore ${pk} still has the row ${sk}`);
 }

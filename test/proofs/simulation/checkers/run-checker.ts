@@ -14,7 +14,7 @@ import { createLeaseChecker, createOutageChecker } from './check-leases.ts';
 import * as outbox from './check-outbox.ts';
 import { createDeletionChecker, createExpiryChecker } from './check-retention.ts';
 import { rowChecker } from './check-rows.ts';
-import * as lines from './check-semaphores.ts';
+import * as semaphores from './check-semaphores.ts';
 import { createStepChecker } from './check-steps.ts';
 import { createScheduleChecker, createWakeUpChecker } from './check-timer.ts';
 import type { JobChange } from './checker.ts';
@@ -34,12 +34,12 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     ...parts.schedules.map((schedule) => createScheduleChecker(parts, schedule)),
     createExpiryChecker(parts),
     createDeletionChecker(parts),
-    lines.createGroupLockChecker(parts),
-    lines.createOrderChecker(parts),
-    lines.createConcurrencyChecker(parts),
-    lines.createRateChecker(parts),
-    lines.createStartTimeChecker(),
-    lines.createRoomChecker(parts),
+    semaphores.createGroupLockChecker(parts),
+    semaphores.createOrderChecker(parts),
+    semaphores.createConcurrencyChecker(parts),
+    semaphores.createRateChecker(parts),
+    semaphores.createStartTimeChecker(),
+    semaphores.createRoomChecker(parts),
     createChildrenChecker(),
     createErasedChildChecker(parts),
     outbox.createPublicationChecker(),
@@ -65,7 +65,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
       for (const checker of checkers) violation ??= checker.checkTelemetry?.(event);
       return violation;
     },
-    checkIdle: () => lines.findStalledSemaphore(parts),
+    checkIdle: () => semaphores.findStalledSemaphore(parts),
     checkEnd: async (hasWaitedForSweep) => (await checkEndState(parts, hasWaitedForSweep))[0],
   };
 }

@@ -129,7 +129,7 @@ function listCalls(job: JobRow) {
   );
 }
 
-/** Whether the job's code has asked for the wait. A job that waits for a line or a retry has not. */
+/** Whether the job's code has asked for the wait. A job that waits for a group, a limit or a retry has not. */
 const isInOwnWait = ({ reason }: JobRow): boolean =>
   reason === 'time' || reason === 'notification' || reason === 'children';
 

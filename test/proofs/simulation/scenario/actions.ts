@@ -43,7 +43,7 @@ export interface SubmitAction extends JobReference {
   readonly group: string;
   readonly behaviour: Behaviour;
   readonly startIn?: Duration;
-  /** Without this, the submitter leaves the command to the relay. */
+  /** Without this, the submitter leaves the job's message to the relay. */
   readonly sendsEarly?: true;
   /** The input is too large for the row. */
   readonly isLarge?: boolean;

@@ -24,7 +24,7 @@ export function generateBrokenTarget(pick: Picker): Workload {
   return { actions, faults: [{ kind: 'outage', service, start, duration }] };
 }
 
-/** The stream loses a command. When the timer finds it, its target is broken. */
+/** The stream loses the change that queues a job. When the timer finds the job, the target of its message is broken. */
 export function generateLossAtBrokenTarget(pick: Picker): Workload {
   const submit = pick.submitAction('a', minutes(2));
   return {

@@ -14,7 +14,7 @@ export function generateBurst(pick: Picker): Workload {
   };
 }
 
-/** Ordered jobs of two groups arrive at once, and SQS accepts only some of their commands. */
+/** Ordered jobs of two groups arrive at once, and SQS accepts only some of their job messages. */
 export function generateOrderedBurst(pick: Picker): Workload {
   const fields = { job: 'ordered', behaviour: 'no-result' } as const;
   return {

@@ -3,7 +3,7 @@ import type { PlannedFault } from '../../../../lib/local/simulation/planned-faul
 import type { Action, Picker } from './actions.ts';
 import type { Workload } from './workloads.ts';
 
-/** Submitters send their commands. Their copies or the relay's are lost, or too late for SQS to drop them. */
+/** Submitters send their job messages. Their copies or the relay's are lost, or too late for SQS to drop them. */
 export function generateEarlySends(pick: Picker): Workload {
   const pickWait = () => pick.oneOf([zero, zero, milliseconds(300), minutes(2)]);
   const submissions = [...'abcd'].map((key) => pick.submitAction(key, pickWait()));

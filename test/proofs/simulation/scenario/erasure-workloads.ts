@@ -14,9 +14,9 @@ export function useFilesAndErase(workload: Workload): Workload {
 }
 
 /**
- * Two jobs have several files. A consumer erases one, perhaps before its event is marked. The other is erased after its
- * first sweep, and then again. A third job is swept after it has failed with the files of a step. The run lasts until
- * the erased files are gone.
+ * Two jobs have several files. A consumer erases one, perhaps before its event is marked as published. The other is
+ * erased after its first sweep, and then again. A third job is swept after it has failed with the files of a step. The
+ * run lasts until the erased files are gone.
  */
 export function generateErasedFiles(pick: Picker): Workload {
   const submit = (key: string, wait: Duration): Action => ({
@@ -29,8 +29,8 @@ export function generateErasedFiles(pick: Picker): Workload {
   const common = { job: 'ordered', key: 'a', wait: minutes(1) } as const;
   const failed = { job: 'task', key: 'b', wait: zero } as const;
   const faults = pick.oneOf<readonly PlannedFault[]>([
-    [delayMark(pick)],
-    [delayMark(pick)],
+    [delayReconciledUpdate(pick)],
+    [delayReconciledUpdate(pick)],
     [{ kind: 'crash', target: { functionName: 'archiver', at: 'commit', when: 'after' } }],
     [{ kind: 'loseResponse', point: 'commit', start: hours(1.5) }],
     repeatCommits(hours(1.5), minutes(pick.oneOf([1, 90]))),
@@ -71,7 +71,7 @@ export function generateErasedFamily(pick: Picker): Workload {
       pick.boolean(0.7) ? eraseByJob(key) : erase(zero),
       { kind: 'retry', job: 'child', key: `ordered-${key}-2`, wait: zero },
     ],
-    faults: pick.boolean(0.5) ? [delayMark(pick)] : [],
+    faults: pick.boolean(0.5) ? [delayReconciledUpdate(pick)] : [],
   };
 }
 
@@ -109,8 +109,8 @@ export function eraseByJob(key: string): Action {
   return { kind: 'submit', job: 'task', key, group: 'A', behaviour: 'erases', wait: minutes(1) };
 }
 
-/** A function freezes after it has sent a command or an event, so that it can't mark an event as published. */
-function delayMark(pick: Picker): PlannedFault {
+/** A function freezes after it has sent a job message or an event, so that it can't mark an event as published. */
+function delayReconciledUpdate(pick: Picker): PlannedFault {
   const target = { functionName: 'job-ordered', at: 'publish', when: 'after' } as const;
   return { kind: 'freeze', target, thawAt: minutes(pick.oneOf([2, 10])) };
 }

@@ -115,7 +115,7 @@ async function deleteIfExpired(local: SimulatedEnvironment, id: JobId): Promise<
   const { backend, clock } = local;
   const job = readJobRow(local, id);
   if (job === undefined || !hasEnded(job)) return;
-  // Until then, its line or its consumers still need it.
+  // Until then, its group, its limit or its consumers still need it.
   if (job.dueKey !== undefined && !job.dueKey.startsWith('clean#')) return;
   if (addDuration(job.changedAt, hours(24)) > clock.now()) return;
   const deletion: StoreWrite = { kind: 'delete', table: 'jobs', key: jobRowKey(id), when: [] };

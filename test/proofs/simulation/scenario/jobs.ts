@@ -109,14 +109,14 @@ export const jobs = defineTasks({});
 /** These take their place in some runs. */
 export const expiringJobs = defineTasks({ retention: days(1) });
 
-/** Takes the place of `task` in some runs. It has three ticks, at the start of the run. */
+/** Takes the place of `task` in some runs. It has three scheduled runs, at the start of the simulation. */
 export const scheduledTask = defineTask('task', {
   schedules: {
     thrice: {
       cron: '5,10,15 0 1 1 *',
       catchUp: minutes(5),
-      input: (tick) => ({
-        behaviour: tick.getUTCMinutes() === 10 ? 'approval' : 'no-result',
+      input: (runTime) => ({
+        behaviour: runTime.getUTCMinutes() === 10 ? 'approval' : 'no-result',
         group: 'A',
       }),
     },
@@ -218,7 +218,7 @@ async function runChildren(
   return { generation: job.generation };
 }
 
-/** Starts more children than fit into one batch. */
+/** Starts more children than fit into one child batch. */
 async function runManyChildren(
   job: Attempt<TaskInput, Usable, typeof notifications>,
 ): Promise<JobAnswer<TaskData>> {

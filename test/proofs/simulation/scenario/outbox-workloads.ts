@@ -27,8 +27,8 @@ export function generateFrozenTimer(pick: Picker): Workload {
   };
 }
 
-/** The relay's mark for a failed job arrives after an operator has retried that job. */
-export function generateLateMark(pick: Picker): Workload {
+/** The relay's write that marks a failed job as reconciled arrives after an operator has retried that job. */
+export function generateLateReconciledUpdate(pick: Picker): Workload {
   const submit = { ...pick.submitAction('a', seconds(5)), job: 'task', behaviour: 'fail' } as const;
   const target: FaultTarget = { functionName: 'relay', at: 'mark-reconciled', when: 'before' };
   return {
@@ -69,7 +69,7 @@ export function generateLostEvent(pick: Picker): Workload {
       pick.jobAction(),
     ],
     faults: [
-      // The second attempt takes a while, so that the lost batch has its event and not its command.
+      // The second attempt takes a while, so that the lost batch has its event and not its job message.
       { kind: 'slow', point: 'handle', start: seconds(179), delay: seconds(15) },
       { kind: 'dropBatch', start: pick.boolean(0.8) ? seconds(190) : milliseconds(300) },
     ],

@@ -237,7 +237,7 @@ function checkNotDelayed({ name, sent, log }: GroupHistory): string[] {
   if (sent.some(({ poison, failures, isDeferred }) => poison || failures > 0 || isDeferred))
     return [];
   return sent.flatMap(({ number, sentAt }) => {
-    const entry = log.find((candidate) => candidate.number === number);
+    const entry = log.find((each) => each.number === number);
     const delay = entry === undefined ? 0 : elapsed(sentAt, entry.time);
     if (delay < minutes(3)) return [];
     return [`message ${number} of ${name} waited ${delay} ms, although only other groups failed`];

@@ -13,7 +13,7 @@ import type { Workload } from './workloads.ts';
 
 const noJobDelay = { probability: 0, maxMs: 0 };
 
-/** More jobs arrive than their limit admits, while operators act on them and the writes to their line go wrong. */
+/** More jobs arrive than their limit admits, while operators act on them and writes to their semaphore go wrong. */
 export function generateLimitedJobs(pick: Picker): Workload {
   const submissions = [...'abcdefgh'].map((key) => ({
     ...pick.submitAction(key, pick.oneOf([zero, zero, zero, milliseconds(300), seconds(10)])),
@@ -105,7 +105,7 @@ export function generateBlockedGroup(pick: Picker): Workload {
   };
 }
 
-/** The rows of submissions and grants become visible one by one, while the jobs before them end. */
+/** The rows of submissions and slot assignments become visible one by one, while the jobs before them end. */
 export function generateSplitTransactions(pick: Picker): Workload {
   const point = pick.oneOf(['submit', 'submit', 'assign', 'commit']);
   const delay = pick.oneOf([milliseconds(400), seconds(3), seconds(3)]);
@@ -140,10 +140,10 @@ export function generateSplitLists(pick: Picker): Workload {
   };
 }
 
-/** A job joins its group just before the previous one frees the turn, for which it had found nobody waiting. */
+/** A job joins its group just before the previous one frees the group lock, for which it had found nobody waiting. */
 export function generateCloseJoin(pick: Picker): Workload {
   const fields = { job: 'ordered', group: 'A', behaviour: 'no-result', sendsEarly: true } as const;
-  // The worker claims, reports progress and completes. Its fourth commit frees the turn.
+  // The worker claims, reports progress and completes. Its fourth commit frees the group lock.
   const target = {
     functionName: 'job-ordered',
     at: 'commit',

@@ -223,7 +223,7 @@ export function generateTimerOutage(pick: Picker): Workload {
 
 /** A schedule runs beside other jobs, while its function crashes, freezes or is down for longer than it catches up. */
 export function generateSchedule(pick: Picker): Workload {
-  // The first commit starts the schedule. Then each tick has one of its own.
+  // The first commit starts the schedule. Then each scheduled run has one of its own.
   const scheduler = { functionName: 'schedules', at: 'commit' } as const;
   const faults: PlannedFault[] = [
     { kind: 'arriveTwice', point: 'submit', start: minutes(4), delay: minutes(11) },

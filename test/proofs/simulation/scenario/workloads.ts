@@ -12,7 +12,7 @@ import { generateCrashingJob, generateFewReceives } from './neighbours.ts';
 import * as outbox from './outbox-workloads.ts';
 import * as queues from './queue-workloads.ts';
 import * as retention from './retention-workloads.ts';
-import * as lines from './semaphore-workloads.ts';
+import * as semaphores from './semaphore-workloads.ts';
 import * as steps from './step-workloads.ts';
 
 /** The actions of one run, and the faults that they need. The plan adds random faults to these. */
@@ -80,7 +80,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, jobs.generateEarlyClaims, 'lease-too-short'],
   [1, jobs.generateEndedWait],
   [1, outbox.generateFrozenTimer],
-  [1, outbox.generateLateMark, 'unguarded-mark'],
+  [1, outbox.generateLateReconciledUpdate, 'unguarded-reconciled-update'],
   [1, outbox.generateLateCancel, 'ended-job-not-due'],
   [1, outbox.generateLostEvent],
   [1, outbox.generateFailedResend],
@@ -89,14 +89,14 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [
     2,
     generateBrokenTarget,
-    'unsent-event-marked',
-    'turn-passed-after-failed-send',
-    'mark-forgets-turn',
+    'unsent-event-counts-as-published',
+    'group-lock-passed-after-failed-send',
+    'reconciled-update-forgets-group-lock',
   ],
   [1, jobs.generateLostResponse, 'own-claim-not-recognized'],
   [1, jobs.generateLateCompletion],
   [2, jobs.generateCrashLoop, 'crash-keeps-attempt-id', 'crash-ignores-cancel'],
-  [1, queues.generateCrashingMessage, 'crashes-not-counted', 'suspect-not-isolated'],
+  [1, queues.generateCrashingMessage, 'crashes-not-counted', 'crash-suspect-not-isolated'],
   [1, retention.generateReusedKey],
   [1, retention.generateLateExpiry, 'expiry-ignores-retry'],
   [1, retention.generateRepeatedDeletion, 'deletion-leaves-result', 'unfenced-deletion'],
@@ -128,9 +128,15 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   ],
   [1, steps.generateLateWakeUp, 'unguarded-wake-up'],
   [1, steps.generateTimerOutage],
-  [2, steps.generateSchedule, 'tick-keyed-by-clock', 'tick-recorded-first', 'schedule-moves-back'],
+  [
+    2,
+    steps.generateSchedule,
+    'scheduled-run-keyed-by-clock',
+    'scheduled-run-recorded-first',
+    'schedule-moves-back',
+  ],
   [1, jobs.generateFailedUpload, 'outage-counts-as-failure'],
-  [1, generateOrderedBurst, 'last-entry-goes-first'],
+  [1, generateOrderedBurst, 'last-waiter-goes-first'],
   [1, generateEarlySends, 'early-send-with-own-id'],
   [1, generateWideBurst],
   [
@@ -143,8 +149,8 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [
     2,
     containers.generateLongJobsInOutage,
-    'hidden-command-holds-nothing',
-    'ending-not-repeated',
+    'hidden-job-message-holds-nothing',
+    'outcome-not-repeated',
     'visibility-never-extended',
   ],
   [1, containers.generateLateRenewals, 'renewal-shortens-lease'],
@@ -158,14 +164,14 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   ],
   [
     2,
-    lines.generateLimitedJobs,
+    semaphores.generateLimitedJobs,
     'limit-has-extra-slot',
     'rate-takes-no-start-time',
     'start-time-not-awaited',
     'counter-ignores-interval',
     'retry-keeps-slot',
   ],
-  [1, lines.generateCancelUnderRate],
+  [1, semaphores.generateCancelUnderRate],
   [
     2,
     queues.generatePoisonInBatch,
@@ -179,22 +185,22 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, retention.generateClaimAfterDeletion],
   [1, jobs.generateUnconfirmedClaim],
   [1, jobs.generateSlowCancel],
-  [2, lines.generateSharedGroup, 'turn-passed-before-event'],
-  [1, queues.generateCrashingMessage, 'suspect-not-isolated'],
+  [2, semaphores.generateSharedGroup, 'group-lock-passed-before-event'],
+  [1, queues.generateCrashingMessage, 'crash-suspect-not-isolated'],
   [1, containers.generateLateRenewals, 'renewal-shortens-lease'],
-  [2, generateFewReceives, 'followers-return-together', 'work-starts-without-time'],
+  [2, generateFewReceives, 'later-messages-return-together', 'work-starts-without-time'],
   [1, generateCrashingJob, 'crashed-job-not-isolated'],
-  [1, lines.generateBlockedGroup, 'failure-never-blocks'],
-  [1, lines.generateSplitTransactions],
-  [1, lines.generateSplitLists, 'earlier-entries-unchecked'],
-  [1, lines.generateCloseJoin],
-  [2, lines.generateDeadStream, 'shortcut-ignores-entries'],
-  [3, lines.generateFamily, 'parent-woken-by-first-child', 'cancel-skips-children'],
+  [1, semaphores.generateBlockedGroup, 'failure-never-blocks'],
+  [1, semaphores.generateSplitTransactions],
+  [1, semaphores.generateSplitLists, 'earlier-waiters-unchecked'],
+  [1, semaphores.generateCloseJoin],
+  [2, semaphores.generateDeadStream, 'shortcut-ignores-waiters'],
+  [3, semaphores.generateFamily, 'parent-woken-by-first-child', 'cancel-skips-children'],
   [2, steps.generateRetryFromStep, 'repeated-step-keeps-key', 'retry-keeps-later-steps'],
-  [1, lines.generateCrashUnderRate, 'crash-keeps-slot'],
+  [1, semaphores.generateCrashUnderRate, 'crash-keeps-slot'],
   [1, containers.generateExpiredLeases, 'timer-ends-container-attempt'],
   [1, queues.generateRepeatedFailure],
-  [1, lines.generateSlowJobsUnderRate, 'start-never-noted'],
+  [1, semaphores.generateSlowJobsUnderRate, 'start-never-recorded'],
   [
     1,
     (pick) =>
