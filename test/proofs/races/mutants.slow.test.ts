@@ -1,15 +1,15 @@
-import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { build, type Plugin } from 'esbuild';
 import { describe, expect, it } from 'vitest';
-import { type Mutant, mutants } from './mutants.ts';
+import { applyEdits, type Edit } from '../mutant-edits.ts';
+import { listEdits, mutants } from './mutants.ts';
 
 const testFiles = ['semaphores', 'reconcile', 'children'];
 
 /** Bundles the tests of the races with a changed copy of `lib/`, and returns them by their names. */
-async function loadRaces(edits: Mutant['edits']) {
+async function loadRaces(edits: readonly Edit[]) {
   const { outputFiles } = await build({
     stdin: {
       contents: testFiles.map((name) => `import './${name}.test.ts';`).join(''),
@@ -36,17 +36,8 @@ async function loadRaces(edits: Mutant['edits']) {
   return races;
 }
 
-function createMutation(edits: Mutant['edits']): Plugin {
-  const sources = new Map<string, string>();
-  for (const [file, find, replace] of edits) {
-    const path = resolve('lib', file);
-    const parts = (sources.get(path) ?? readFileSync(path, 'utf8')).split(find);
-    if (parts.length !== 2)
-      throw new Error(
-        `expected "${find}" once in lib/${file}, but found it ${parts.length - 1} times. Update mutants.ts`,
-      );
-    sources.set(path, parts.join(replace));
-  }
+function createMutation(edits: readonly Edit[]): Plugin {
+  const sources = new Map([...applyEdits(edits)].map(([file, source]) => [resolve(file), source]));
   return {
     name: 'mutation',
     setup(bundler) {
@@ -70,10 +61,10 @@ describe('the tests of races', () => {
   // Any other error than a failed assertion would only show that the mutant is broken.
   it.each(mutants.map((mutant) => [mutant.rule, mutant] as const))(
     'fail without the rule that %s',
-    async (_rule, { test, edits }) => {
-      const races = await loadRaces(edits);
+    async (_rule, mutant) => {
+      const races = await loadRaces(listEdits(mutant));
 
-      await expect(races.get(test)?.()).rejects.toMatchObject({ name: 'AssertionError' });
+      await expect(races.get(mutant.test)?.()).rejects.toMatchObject({ name: 'AssertionError' });
     },
   );
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { findRareCases, findUncoveredCases, listCases } from './coverage.ts';
 import { coveredByTests } from './covered-by-tests.ts';
 import { parseFlags } from './flags.ts';
-import { mutants, mutateSources } from './mutants.ts';
+import { mutants } from './mutants.ts';
 import { seedsPerRound, turns } from './scenario/workloads.ts';
 
 describe('the coverage check', () => {
@@ -36,12 +36,6 @@ describe('the coverage check', () => {
       expect(readFileSync(file, 'utf8').includes(`'${title}'`), `"${title}" in ${file}`).toBe(true);
     },
   );
-});
-
-describe('a mutant', () => {
-  it.each(Object.keys(mutants))('still applies to the code: %s', (name) => {
-    expect(mutateSources(name).size).toBeGreaterThan(0);
-  });
 });
 
 describe('the workloads', () => {
