@@ -32,7 +32,7 @@ export async function startLanekeeper(
   { hasGroups }: { readonly hasGroups: boolean },
 ): Promise<Lanekeeper> {
   const { timeline } = aws;
-  const { tables, bucket, targets, jobsTable, commands, events, wakeUps } = await createStack(aws);
+  const { tables, bucket, targets, jobsTable, jobQueue, events, wakeUps } = await createStack(aws);
   const ping = defineJob({
     name: 'ping',
     input: v.nullable(v.string()),
@@ -55,7 +55,7 @@ export async function startLanekeeper(
     }),
     backend,
   );
-  aws.mapQueue(commands, createHandler(ping, backend));
+  aws.mapQueue(jobQueue, createHandler(ping, backend));
   aws.mapQueue(events, consumer, targets['events']);
   aws.mapQueue(wakeUps, timerHandler(backend));
   aws.startRelay(jobsTable, backend);
@@ -70,7 +70,7 @@ export async function startLanekeeper(
 
 /** Uses only the SDK. With `writes`, the caller first saves a row and the handler first claims it. */
 export async function startPlainSqs(aws: DelayedAws, writes?: Writes): Promise<Contestant> {
-  const { jobsTable: TableName, commands } = await createStack(aws);
+  const { jobsTable: TableName, jobQueue } = await createStack(aws);
   const [dynamo, sqs] = [new DynamoDBClient({}), new SQSClient({})];
   const toRowKey = (key: string) => ({ pk: { S: key }, sk: { S: 'job' } });
   async function handle(key: string): Promise<void> {
@@ -78,7 +78,7 @@ export async function startPlainSqs(aws: DelayedAws, writes?: Writes): Promise<C
       await dynamo.send(new UpdateItemCommand({ ...writes.claim, TableName, Key: toRowKey(key) }));
     aws.timeline.end('claim', key);
   }
-  aws.mapQueue(commands, ({ Records }) => Promise.all(Records.map(({ body }) => handle(body))));
+  aws.mapQueue(jobQueue, ({ Records }) => Promise.all(Records.map(({ body }) => handle(body))));
   return {
     async submit(key) {
       if (writes) {
@@ -86,7 +86,7 @@ export async function startPlainSqs(aws: DelayedAws, writes?: Writes): Promise<C
         await dynamo.send(new PutItemCommand({ ...writes.submit, TableName, Item }));
       }
       const entry = { Id: '0', MessageBody: key, MessageGroupId: key, MessageDeduplicationId: key };
-      await sqs.send(new SendMessageBatchCommand({ QueueUrl: commands.url, Entries: [entry] }));
+      await sqs.send(new SendMessageBatchCommand({ QueueUrl: jobQueue.url, Entries: [entry] }));
     },
     lastStage: 'claim',
   };
@@ -104,13 +104,13 @@ async function createStack({ endpoint }: DelayedAws) {
     ],
     topics: ['events'],
   });
-  const commands = queues['job-ping.fifo'] as QueueAddress;
+  const jobQueue = queues['job-ping.fifo'] as QueueAddress;
   return {
     tables,
     bucket,
-    targets: { ...targets, 'dead-letters': commands.deadLetters } as typeof targets,
+    targets: { ...targets, 'dead-letters': jobQueue.deadLetters } as typeof targets,
     jobsTable: tables['jobs'] as string,
-    commands,
+    jobQueue,
     wakeUps: queues['wake-ups'] as QueueAddress,
     events: queues['listener.fifo'] as QueueAddress,
   };

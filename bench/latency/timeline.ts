@@ -28,7 +28,7 @@ export class Timeline {
     return sample;
   }
 
-  /** Only the first end of a stage counts, because a command can be sent twice. */
+  /** Only the first end of a stage counts, because a job message can be sent twice. */
   end(stage: Stage, key = ''): void {
     const entry = this.#entries.get(key);
     if (entry === undefined) throw new Error(`stage ${stage} ended for the unknown key "${key}"`);

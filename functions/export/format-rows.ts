@@ -25,7 +25,7 @@ export async function* formatRows(
     }
     const selected = rows.filter((row) => input.where.every((rule) => isMatch(row, rule)));
     summary.rows += selected.length;
-    if (input.columns === undefined) noteOmittedColumns(selected, new Set(header), summary);
+    if (input.columns === undefined) recordOmittedColumns(selected, new Set(header), summary);
     yield* formatInChunks(selected, columns, input);
   }
   // An empty dataset still gets the requested header.
@@ -52,7 +52,7 @@ export function isMatch(row: Row, { column, is, value }: Condition): boolean {
   return text !== '' && (is === 'less' ? actual < expected : actual > expected);
 }
 
-function noteOmittedColumns(rows: readonly Row[], known: ReadonlySet<string>, summary: Summary) {
+function recordOmittedColumns(rows: readonly Row[], known: ReadonlySet<string>, summary: Summary) {
   const omitted = new Set(summary.omittedColumns);
   for (const row of rows)
     for (const name of row.keys()) if (!known.has(name)) omitted.add(shortenName(name));

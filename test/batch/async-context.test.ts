@@ -22,41 +22,45 @@ import { createQueueHandler } from '../support/queues.ts';
 
 const tenant = new AsyncLocalStorage<string>();
 
-type Note = (expected: string | undefined) => void;
+type RecordTenant = (expected: string | undefined) => void;
 
-/** Returns a function that notes the tenant that its caller expects, and the one that it has. */
+/** Returns a function that records the tenant that its caller expects, and the one that it has. */
 function watchTenants() {
   const seen: string[] = [];
-  const note: Note = (expected) => void seen.push(`${expected}=${tenant.getStore()}`);
-  return { note, list: () => seen.toSorted() };
+  const recordTenant: RecordTenant = (expected) =>
+    void seen.push(`${expected}=${tenant.getStore()}`);
+  return { recordTenant, list: () => seen.toSorted() };
 }
 
-const createHandle = (note: Note) => async (message: { groupId: string }) => {
-  note(message.groupId);
+const createHandle = (recordTenant: RecordTenant) => async (message: { groupId: string }) => {
+  recordTenant(message.groupId);
 };
 
-it.each<[string, (note: Note) => SqsHandler]>([
-  ['handle', (note) => fifoHandler({ parse: String, handle: createHandle(note) })],
+it.each<[string, (recordTenant: RecordTenant) => SqsHandler]>([
+  ['handle', (recordTenant) => fifoHandler({ parse: String, handle: createHandle(recordTenant) })],
   [
     'handle with a backend',
-    (note) =>
-      createQueueHandler({ parse: String, handle: createHandle(note) }, createTestBackend()),
+    (recordTenant) =>
+      createQueueHandler(
+        { parse: String, handle: createHandle(recordTenant) },
+        createTestBackend(),
+      ),
   ],
   [
     'handle under middy',
-    (note) => middy(fifoHandler({ parse: String, handle: createHandle(note) })),
+    (recordTenant) => middy(fifoHandler({ parse: String, handle: createHandle(recordTenant) })),
   ],
   [
     'handleBatch',
-    (note) =>
+    (recordTenant) =>
       fifoHandler({
         parse: String,
-        handleBatch: (list) => Promise.all(list.map(createHandle(note))),
+        handleBatch: (list) => Promise.all(list.map(createHandle(recordTenant))),
       }),
   ],
 ])('runs %s in the async context of its invocation', async (_, createHandler) => {
-  const { note, list } = watchTenants();
-  const handler = createHandler(note);
+  const { recordTenant, list } = watchTenants();
+  const handler = createHandler(recordTenant);
   const context = createContext(createTestBackend());
 
   await Promise.all(
@@ -70,11 +74,11 @@ it.each<[string, (note: Note) => SqsHandler]>([
 });
 
 it('runs the handle of a stream in the async context of its invocation', async () => {
-  const { note, list } = watchTenants();
+  const { recordTenant, list } = watchTenants();
   const handler = streamHandler({
     source: 'kinesis',
     parse: String,
-    handle: async ({ key }) => note(key),
+    handle: async ({ key }) => recordTenant(key),
   });
   const context = createContext(createTestBackend());
 
@@ -90,13 +94,13 @@ it('runs the handle of a stream in the async context of its invocation', async (
 });
 
 it('runs the schema of a notification and retry.classify in the async context of the call', async () => {
-  const { note, list } = watchTenants();
+  const { recordTenant, list } = watchTenants();
   const backend = createTestBackend();
   const job = defineJob({
     name: 'steps',
     input: v.null(),
-    notifications: { vote: v.custom<null>(() => note('wait') ?? true) },
-    retry: { classify: () => void note('step') },
+    notifications: { vote: v.custom<null>(() => recordTenant('wait') ?? true) },
+    retry: { classify: () => void recordTenant('step') },
     async run(attempt) {
       await tenant.run('wait', () => attempt.waitFor('vote', { timeout: hours(1) }));
       await tenant.run('step', () => attempt.step('a', () => Promise.reject(new Error('broken'))));

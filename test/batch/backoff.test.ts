@@ -130,7 +130,7 @@ describe('a message that always fails', () => {
   );
 });
 
-it('a message that a worker hands back at its shutdown does not wait for the backoff', async () => {
+it('a message that is interrupted by the shutdown of its worker does not wait for the backoff', async () => {
   const attempts: number[] = [];
   const handler = fifoHandler({
     parse: String,

@@ -36,10 +36,13 @@ describe('an observer', () => {
 
       const submitResult = await createJobs(backend).submit(job, { key: 'a', input: {} });
       await runRelay(backend);
-      const command = createSqsEvent(
+      const jobMessageEvent = createSqsEvent(
         createRecord('A1', { body: backend.sent[0]?.entry.body ?? '' }),
       );
-      const jobResponse = await createHandlerOn(job, backend)(command, createContext(backend));
+      const jobResponse = await createHandlerOn(job, backend)(
+        jobMessageEvent,
+        createContext(backend),
+      );
       await runRelay(backend);
       backend.clock.step((backend.clock.now() + hours(1)) as never);
       const sweepReport = await sweepHandler(backend)({}, createContext(backend));

@@ -107,7 +107,7 @@ describe('a caller of grantSubmit', () => {
     ]);
   });
 
-  it('may send only the commands of the jobs that it names', () => {
+  it('may send job messages only for the jobs that it names', () => {
     const caller = addCaller(createLanekeeper([quick, ordered]), undefined, {}, ['ordered']);
 
     expect(listResources(caller, 'sqs:SendMessage').map(formatValue)).toEqual([

@@ -159,7 +159,7 @@ describe('a queue handler in a container', () => {
 describe('a job in a container', () => {
   const request = { key: 'a', input: { n: 1 } };
 
-  it('is handed back uncounted at each shutdown, and starts again within 30 seconds', async () => {
+  it('is interrupted at each shutdown without using up an attempt, and starts again within 30 seconds', async () => {
     const job = countJob(completeWithInput, { retry: { maxAttempts: 1 } });
     await using local = await startLocal({ jobs: [job], runOn: 'container' });
     for (let i = 0; i < 3; i++) local.faults.slow('handle', minutes(10));

@@ -85,7 +85,7 @@ describe('the fault points of a call', () => {
     ],
     ['another table', putRow, ['commit']],
     [
-      'a mark',
+      'the write that marks the job as reconciled',
       { ...inJobs, kind: 'update', remove: ['needsRelay'] },
       ['mark-reconciled', 'commit'],
     ],

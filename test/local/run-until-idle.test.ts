@@ -47,8 +47,8 @@ describe('runUntilIdle', () => {
 
   it('waits for jobs, their events and the sweep of their orphans', async () => {
     await using local = await startLocal({ jobs: [fullPathJob] });
-    for (const ending of ['complete', 'fail', 'retry-later'] as const)
-      await local.jobs.submit(fullPathJob, { key: ending, input: createLargeInput(ending) });
+    for (const outcome of ['complete', 'fail', 'retry-later'] as const)
+      await local.jobs.submit(fullPathJob, { key: outcome, input: createLargeInput(outcome) });
 
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
 
@@ -91,7 +91,7 @@ describe('runUntilIdle', () => {
     local.faults.outage('job-walk', minutes(1));
     await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput('complete') });
 
-    // After 3 minutes, the timer would send the command.
+    // After 3 minutes, the timer would send the job's message.
     expect(await local.runUntilIdle({ timeout: minutes(2) })).toEqual({
       kind: 'timed-out',
       waiting: [

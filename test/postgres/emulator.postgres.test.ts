@@ -158,7 +158,7 @@ describe('lanekeeper dev', () => {
     return { shop, dev, read };
   }
 
-  it('relays from the database of the app, keeps the messages of an outside target, and shows a blocked group in the console', async () => {
+  it('relays from the database of the app, keeps the messages of an external target, and shows a blocked group in the console', async () => {
     const { shop, dev, read } = await runShop([]);
 
     // The key exists with another input, so the relay drops this row.

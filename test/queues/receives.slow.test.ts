@@ -196,7 +196,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
   });
 });
 
-it('the suspects of a container do not use up their receives while they take turns', async () => {
+it('the crash suspects of a container do not use up their receives while they take turns', async () => {
   const createHandler: HandlerFactory = (backend) =>
     createQueueHandler(
       {

@@ -129,7 +129,10 @@ describe('a real process that is frozen beyond its deadline', () => {
     return hold;
   }
 
-  /** Delivers the command to a second worker. Its clock is a minute ahead, so it finds the lease expired. It then runs the retry. */
+  /**
+   * Delivers the job's message to a second worker. That worker's clock is a minute ahead, so it finds the lease
+   * expired. It then runs the retry.
+   */
   async function retryElsewhere(event: SQSEvent, id: JobId): Promise<void> {
     const { store, bucket, sender, visibility, random, observe } = resources.backend;
     const clock = { ...systemClock, now: () => addDuration(systemClock.now(), minutes(1)) };

@@ -34,7 +34,7 @@ class Workers implements Disposable {
     this.#stack = stack;
   }
 
-  /** A command that has not succeeded returns at once, because the visibility timeout would pass in real time. */
+  /** A job message that has not succeeded returns at once, because the visibility timeout would pass in real time. */
   async deliver(record: SQSRecord, clockOffset: Duration): Promise<void> {
     const worker = this.#idle.pop() ?? (await this.#start());
     worker.send({ kind: 'invoke', event: { Records: [record] }, timeoutMs: 60_000, clockOffset });
@@ -42,7 +42,7 @@ class Workers implements Disposable {
     if (response === 'killed') this.kills += 1;
     else this.#idle.push(worker);
 
-    const [QueueUrl, ReceiptHandle] = [this.#stack.queues.commands, record.receiptHandle];
+    const [QueueUrl, ReceiptHandle] = [this.#stack.queues.jobMessages, record.receiptHandle];
     const hasSucceeded = response !== 'killed' && response.batchItemFailures.length === 0;
     if (hasSucceeded) await deleteMessage(QueueUrl, ReceiptHandle);
     else
@@ -68,10 +68,10 @@ async function collectEvents(stack: JobStack, workers: Workers): Promise<readonl
   const events: Envelope[] = [];
   for (let round = 1; round <= 100 && events.length < requests.length; round++) {
     const offset = minutes(round * minutesPerRound);
-    const commands = await stack.receiveJobMessages();
+    const jobMessages = await stack.receiveJobMessages();
     await Promise.all([
       stack.runTimer(offset),
-      ...commands.map((record) => workers.deliver(record, offset)),
+      ...jobMessages.map((record) => workers.deliver(record, offset)),
     ]);
     for (const { Body = '' } of await drainQueue(stack.queues.events))
       events.push(JSON.parse(Body));

@@ -20,7 +20,7 @@ async function delayGroup() {
   for (const key of ['first', 'second']) await jobs.submit(job, { key, input: null });
   await stack.runJobMessages();
   expect(runs).toEqual(['first']);
-  expect(await countMessages(stack.queues.commands)).toBe(0);
+  expect(await countMessages(stack.queues.jobMessages)).toBe(0);
   return { ...stack, jobs, job, runs };
 }
 

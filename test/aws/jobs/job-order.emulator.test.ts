@@ -18,7 +18,7 @@ describe('the jobs of a group on AWS', () => {
     resources = await createTestResources();
   });
 
-  it('cost one query and one transaction to submit, and a ticket if the group is busy', async () => {
+  it('cost one query and one transaction to submit, and one more write to reserve a position if the group is busy', async () => {
     await using proxy = await startProxy();
     const jobs = createJobs(stopClock(resources.connectVia(proxy.url)));
 

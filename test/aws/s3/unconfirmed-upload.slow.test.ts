@@ -47,10 +47,10 @@ describe('an upload whose answer has the status 200, but no ETag', () => {
       const file = await attempt.writeFile('a', mebibytes(size, 0), { contentType: 'text/plain' });
       return attempt.complete({ file, output: { n: 1 } });
     });
-    const commands = await submitJobMessages(backend, job, 'A1');
+    const jobMessages = await submitJobMessages(backend, job, 'A1');
 
     const handler = createHandlerOn(job, { ...backend, bucket });
-    await handler(createSqsEvent(...commands), createContext(backend));
+    await handler(createSqsEvent(...jobMessages), createContext(backend));
 
     expect(backend.job('count', 'A1')).toMatchObject({
       status: 'waiting',

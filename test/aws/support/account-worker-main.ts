@@ -12,7 +12,7 @@ import type { WorkerCommand, WorkerMessage } from './worker-main.ts';
 let clockOffset = zero;
 let key = '';
 
-/** The job's end is saved at this point, but its event isn't published and its turn isn't passed on. */
+/** The job's end is saved at this point, but its event isn't published and its group lock isn't passed on. */
 const observe: Observer = ({ kind }) => {
   if (kind === 'job-succeeded' && key.endsWith('killed-after-end'))
     process.kill(process.pid, 'SIGKILL');

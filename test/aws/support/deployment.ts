@@ -24,7 +24,9 @@ export interface TestDeployment extends TestResources {
 
 const lambda = new LambdaClient({});
 
-/** Creates a healthy deployment: tables, a bucket, a function, and mappings for commands, wake-ups and the stream. */
+/**
+ * Creates a healthy deployment: tables, a bucket, a function, and mappings for job messages, wake-ups and the stream.
+ */
 export async function createDeployment(): Promise<TestDeployment> {
   const resources = await createTestResources();
   const { settings } = resources;

@@ -8,7 +8,7 @@ import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { SlotAssigner } from '../../../lib/jobs/semaphores/slot-assigner.ts';
 import { createRecord } from '../../support/backend.ts';
 
-/** Reads a job's row, and builds the SQS record of its newest command. */
+/** Reads a job's row, and builds the SQS record of its newest job message. */
 export async function readJobMessageRecord(backend: Backend, { id }: Pick<JobView<unknown>, 'id'>) {
   const job = await readJobRow(backend.store, id);
   if (job === undefined) throw new Error(`job ${id} does not exist`);

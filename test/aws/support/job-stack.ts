@@ -13,31 +13,31 @@ import { createTestResources } from './resources.ts';
 /** Creates the resources of some jobs, which share one queue. No function runs unless the test invokes it. */
 export async function createJobStack(jobs: readonly Job[]) {
   const resources = await createTestResources();
-  const [commands, events] = [await createFifoQueue(), await createFifoQueue()];
+  const [jobMessages, events] = [await createFifoQueue(), await createFifoQueue()];
   const targets = {
     ...resources.settings.targets,
-    ...Object.fromEntries(jobs.map(({ name }) => [`job-${name}`, commands])),
+    ...Object.fromEntries(jobs.map(({ name }) => [`job-${name}`, jobMessages])),
     events,
     'wake-ups': await createStandardQueue(),
   };
   const settings = { ...resources.settings, targets, jobs: formatDeployedJobs(describeJobs(jobs)) };
   const backend = onAws({ ...settings, observe() {} });
-  const queue = { url: commands, arn: await readQueueArn(commands) };
+  const queue = { url: jobMessages, arn: await readQueueArn(jobMessages) };
   const source = new QueueSource(process.env['AWS_ENDPOINT_URL'] ?? '', queue, 0);
   const receiveJobMessages = async () => [...(await source.receive(new AbortController().signal))];
   return {
     settings,
     backend,
-    queues: { commands, events },
+    queues: { jobMessages, events },
     receiveJobMessages,
     /** Runs the timer's work of one minute, `offset` from now. */
     runTimer: (offset: Duration) => timerHandler(stopClock(backend, offset))({}, context),
-    /** Gives the commands to a worker until the queue is empty. */
+    /** Gives the job messages to a worker until the queue is empty. */
     async runJobMessages(): Promise<void> {
       const handler = createHandlerOn(jobs, stopClock(backend));
       for (let Records = await receiveJobMessages(); Records.length > 0; ) {
         const { batchItemFailures } = await handler({ Records }, context);
-        if (batchItemFailures.length > 0) throw new Error('the worker has returned a command');
+        if (batchItemFailures.length > 0) throw new Error('the worker has returned a job message');
         await source.delete(Records);
         Records = await receiveJobMessages();
       }

@@ -68,8 +68,8 @@ describe('combined observers', () => {
 
   it('may return rejected promises without crashing the process', async () => {
     const unhandled: unknown[] = [];
-    const note = (error: unknown) => void unhandled.push(error);
-    process.on('unhandledRejection', note);
+    const recordError = (error: unknown) => void unhandled.push(error);
+    process.on('unhandledRejection', recordError);
     const faulty: Observer = async () => {
       throw new Error('a pipe is closed');
     };
@@ -77,7 +77,7 @@ describe('combined observers', () => {
     const response = await handleMessage(combineObservers(faulty));
     // Node reports unhandled rejections only after pending microtasks have run.
     await new Promise((next) => setTimeout(next));
-    process.off('unhandledRejection', note);
+    process.off('unhandledRejection', recordError);
 
     expect(response).toEqual({ batchItemFailures: [] });
     expect(unhandled).toEqual([]);

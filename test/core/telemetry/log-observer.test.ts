@@ -63,7 +63,7 @@ describe('logObserver', () => {
         attemptId: expect.any(String),
         requestId: expect.any(String),
       });
-    // The last line is about the command, which has a message group of its own.
+    // The last line is about the job's message, which has a message group of its own.
     expect(ownLines.slice(0, -1).map(({ groupId }) => groupId)).toEqual(['G', 'G', 'G']);
     expect(ownLines.map(({ version }) => version)).toEqual([2, 2, 3, 2]);
   });

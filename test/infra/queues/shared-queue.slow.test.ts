@@ -25,7 +25,7 @@ describe('jobs with a shared queue', () => {
     template.resourceCountIs('AWS::SQS::Queue', 5);
   });
 
-  it('get their commands there, and leave the queue of a job that they join as it was', () => {
+  it('get their job messages there, and leave the queue of a job that they join as it was', () => {
     const [output] = Object.values(sharedStack().template.findOutputs('*'));
 
     expect(JSON.parse(formatValue(output?.['Value'])).targets).toEqual({

@@ -37,8 +37,14 @@ describe('the planned roles', () => {
       const { denied, statuses } = await run(combination);
 
       expect(denied).toEqual([]);
-      const ticks = combination.schedule === 'none' ? [] : ['succeeded', 'succeeded'];
-      expect(statuses).toEqual(['cancelled', 'succeeded', 'succeeded', 'succeeded', ...ticks]);
+      const scheduledRuns = combination.schedule === 'none' ? [] : ['succeeded', 'succeeded'];
+      expect(statuses).toEqual([
+        'cancelled',
+        'succeeded',
+        'succeeded',
+        'succeeded',
+        ...scheduledRuns,
+      ]);
     },
   );
 
@@ -102,13 +108,14 @@ function defineShop({ runOn, schedule, group, limit, children }: Combination) {
       if (job.input === 'wait') await job.waitFor('go', { timeout: minutes(1) });
     },
   });
-  // Two ticks come at once, so one finds the group and the limit free, and the other has to wait.
-  const tick = schedule !== 'none' && { cron: '3 0 * * *', overlap: schedule, input: large };
+  // Two scheduled runs are due at the same time, so one finds the group and the limit free, and the other has to
+  // wait.
+  const nightly = schedule !== 'none' && { cron: '3 0 * * *', overlap: schedule, input: large };
   const order = defineJob({
     ...common,
     name: 'order',
     uses: children ? [part] : [],
-    ...(tick && { schedules: { first: tick, second: tick } }),
+    ...(nightly && { schedules: { first: nightly, second: nightly } }),
     async run(job) {
       if (job.input === 'fail') throw permanent('asked', 'the input asks for it');
       if (job.input === 'wait') await job.waitFor('go', { timeout: minutes(60) });

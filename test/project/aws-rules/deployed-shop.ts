@@ -96,7 +96,7 @@ export async function runShop(account: Account): Promise<void> {
       { id: '1', groupId: parseGroupId('a'), body: '"large"' },
     ]),
     backend.sender.send('job-chore', [{ id: '1', groupId: parseGroupId('a'), body: 'no command' }]),
-    // The function for schedules waits for the next full minute, and submits its tick.
+    // The function for schedules waits for the next full minute, and submits that minute's scheduled runs.
     account.runSchedules(),
   ]);
 

@@ -46,7 +46,7 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'settings: s3:GetObject on settings/',
     'settings: s3:ListBucket on bucket',
   ],
-  'A submission checks an existing job with its key if that job waits in a line': [
+  'A submission checks an existing job with its key if that job waits in its group': [
     'caller of all jobs: dynamodb:ConditionCheckItem on table jobs',
     'caller of some jobs: dynamodb:ConditionCheckItem on table jobs',
     'handler: dynamodb:ConditionCheckItem on table jobs',

@@ -54,7 +54,8 @@ describe('the demo', () => {
       refusedWrites: [{ action: 'complete', generation: 1, currentGeneration: 2 }],
       orphans: { deleted: 1, left: 0 },
       publishedEvents: 14,
-      // One command is delivered twice, and those of the crashed and the frozen worker return after their jobs' retries.
+      // One job message is delivered twice, and the messages of the crashed and the frozen worker return after their
+      // jobs' retries.
       duplicates: { submissions: 13, commands: 3, events: 1 },
       catalogue: { exports: 13, differences: [], filledGaps: 1, staleEvents: 1, crashes: 1 },
     });

@@ -61,7 +61,7 @@ const addToSum = (amount: number) => ({
 });
 
 describe('a delta projection', () => {
-  it('adds each event once, and sees no gap where commands lie between events', async () => {
+  it('adds each event once, and sees no gap where job messages lie between events', async () => {
     const backend = createTestBackend();
 
     await deliverEvents(backend, createSumHandler(backend, 'block'), [
@@ -151,7 +151,7 @@ describe('a delta projection', () => {
     expect(readSum(backend)).toBe(2);
   });
 
-  it('moves its cursor past unselected types, but not for commands or other jobs', async () => {
+  it('moves its cursor past unselected types, but not for job messages or other jobs', async () => {
     const backend = createTestBackend();
     const schemas = { 'copy.succeeded': z.object({ worth: z.number() }) };
     const projection = deltaProjection({
@@ -169,11 +169,11 @@ describe('a delta projection', () => {
       defineConsumer({ name: 'c', events: schemas, projections: [projection] }),
       backend,
     );
-    const command = { ...first, type: 'copy.run' };
+    const jobMessage = { ...first, type: 'copy.run' };
     const foreign = { ...first, type: 'other.succeeded' };
 
     await deliverEvents(backend, handler, [
-      command,
+      jobMessage,
       foreign,
       { ...first, type: 'copy.failed' },
       second,

@@ -24,7 +24,7 @@ const production = {
 const LANEKEEPER_DEV = `${unreachableEndpoint}/${'a'.repeat(22)}/`;
 const erase = ['jobs', 'erase', 'invoice', 'inv-7', '--reason', 'request 512'];
 
-const formatSemaphoreKey = (name: string) =>
+const formatLine = (name: string) =>
   `using the deployment with ${name}, from the LANEKEEPER_* variables`;
 
 describe('a command whose deployment comes from the variables', () => {
@@ -40,7 +40,7 @@ describe('a command whose deployment comes from the variables', () => {
   ])('names %s in a terminal', async (_, changes, name) => {
     const { stderr } = await runCli(erase, { ...terminal, env: { ...production, ...changes } });
 
-    expect(splitLines(stderr)[0]).toBe(formatSemaphoreKey(name));
+    expect(splitLines(stderr)[0]).toBe(formatLine(name));
   });
 
   it.each([[erase], [['doctor']]])('names it before its first request fails: %j', async (args) => {
@@ -52,7 +52,7 @@ describe('a command whose deployment comes from the variables', () => {
 
     const { stdout, stderr } = await runCli(args, { ...terminal, env });
 
-    expect(splitLines(stderr)[0]).toBe(formatSemaphoreKey('shop-prod-results'));
+    expect(splitLines(stderr)[0]).toBe(formatLine('shop-prod-results'));
     expect(stdout + stderr).toContain('ECONNREFUSED');
   });
 
@@ -61,7 +61,7 @@ describe('a command whose deployment comes from the variables', () => {
 
     const { stderr } = await runCli([...erase, '--region', 'us-east-1'], { ...terminal, env });
 
-    expect(splitLines(stderr)[0]).toBe(formatSemaphoreKey('shop-prod-results'));
+    expect(splitLines(stderr)[0]).toBe(formatLine('shop-prod-results'));
   });
 
   it('adds one line in a terminal, and none in a script', async () => {
@@ -71,7 +71,7 @@ describe('a command whose deployment comes from the variables', () => {
     const inScript = await runCli(['outbox', 'list'], { env });
     const inTerminal = await runCli(['outbox', 'list'], { ...terminal, env });
 
-    const line = formatSemaphoreKey(String(settings.bucket));
+    const line = formatLine(String(settings.bucket));
     expect(inScript.code).toBe(0);
     expect(inTerminal).toEqual({ ...inScript, stderr: `${line}\n${inScript.stderr}` });
   });

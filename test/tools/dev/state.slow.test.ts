@@ -87,7 +87,7 @@ describe('the services in memory', () => {
     expect(served.services.listQueues()[0]?.messages()).toMatchObject([{ body: 'before' }]);
   });
 
-  it('keep the commands of a job until the config lists it, and say so once', async () => {
+  it('keep the messages of a job until the config lists it, and say so once', async () => {
     await using served = await serveServices();
     const jobs = createJobs(served.backend);
     await served.deploy({});

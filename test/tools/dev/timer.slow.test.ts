@@ -23,7 +23,7 @@ const config = `
   });
   export default defineConfig({ jobs: [remind] });`;
 
-it('a dev server wakes a waiting job, and submits the tick that a schedule has missed', {
+it('a dev server wakes a waiting job, and submits the run that a schedule has missed', {
   timeout: 120_000,
 }, async () => {
   await using project = await startProject(config);

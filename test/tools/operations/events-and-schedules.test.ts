@@ -29,18 +29,22 @@ describe('an event that its target does not accept', () => {
 });
 
 describe('a schedule', () => {
-  it('is shown before its first tick, and later with the job of its last one', async () => {
+  it('is shown before its first run, and later with the job of its last run', async () => {
     await using shop = startShop();
-    const firstTick = shop.local.clock.now() + minutes(30);
+    const firstRunTime = shop.local.clock.now() + minutes(30);
 
     expect(await readSchedules(shop.source)).toMatchObject({
-      value: [{ id: 'report/nightly', timeZone: 'UTC', state: 'new', nextRunTime: firstTick }],
+      value: [{ id: 'report/nightly', timeZone: 'UTC', state: 'new', nextRunTime: firstRunTime }],
     });
     await shop.local.clock.advance(minutes(31));
 
     expect(await readSchedules(shop.source)).toMatchObject({
       value: [
-        { state: 'on-time', nextRunTime: firstTick + hours(24), lastJob: { status: 'succeeded' } },
+        {
+          state: 'on-time',
+          nextRunTime: firstRunTime + hours(24),
+          lastJob: { status: 'succeeded' },
+        },
       ],
     });
   });
@@ -48,15 +52,15 @@ describe('a schedule', () => {
   it('needs attention for a lost run, also after the next one, until somebody submits it', async () => {
     await using shop = startShop();
     const { local, source } = shop;
-    const tick = new Date(local.clock.now() + minutes(30)).toISOString();
+    const runTime = new Date(local.clock.now() + minutes(30)).toISOString();
     await local.clock.advance(minutes(2));
     local.faults.outage('timer', hours(2));
     await local.clock.advance(hours(26));
 
     expect(listTitles(await checkSchedules(source))).toEqual([
-      `The schedule report/nightly has lost its run of ${tick}`,
+      `The schedule report/nightly has lost its run of ${runTime}`,
     ]);
-    await local.jobs.submit(report, { key: `nightly/${tick}`, input: {} });
+    await local.jobs.submit(report, { key: `nightly/${runTime}`, input: {} });
     expect(await checkSchedules(source)).toEqual([]);
   });
 
@@ -73,8 +77,8 @@ describe('a schedule', () => {
       await local.clock.advance(hours(wait));
     }
 
-    for (const tick of [first, first + hours(gap)]) {
-      const key = `nightly/${new Date(tick).toISOString()}`;
+    for (const runTime of [first, first + hours(gap)]) {
+      const key = `nightly/${new Date(runTime).toISOString()}`;
       expect(await checkSchedules(source)).toMatchObject([
         { command: expect.stringContaining(key) },
       ]);

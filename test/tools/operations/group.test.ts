@@ -128,7 +128,7 @@ describe('the page of a group', () => {
     });
   });
 
-  it('names a holder whose row is malformed or gone, and never shows a line that it could not read as empty', async () => {
+  it('names a holder whose row is malformed or gone, and never shows a group that it could not read as empty', async () => {
     const { source, store, submit, readSeller } = startProject();
     const id = await submit('first', 'sleep');
     await submit('second');

@@ -209,7 +209,7 @@ describe('the sentence on a job', () => {
     expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
   });
 
-  it('says that a line could not be read, and not that it is empty', async () => {
+  it('says that a waiting list could not be read, and not that it is empty', async () => {
     const { source, submit } = startProject();
     const ids = [await submit('first', 'sleep'), await submit('second')];
 
@@ -272,7 +272,7 @@ describe('the waterfall of a job', () => {
     });
   });
 
-  it('shows the wait for its turn, and the next attempt under the step that keeps failing', async () => {
+  it('shows the wait for earlier jobs of its group, and the next attempt under the step that keeps failing', async () => {
     const { local, submit, read, settle } = startProject();
     await submit('first', 'confirm');
     await submit('second', 'retry');

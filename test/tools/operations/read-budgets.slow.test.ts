@@ -19,7 +19,7 @@ async function measure(source: Source, read: (source: Source) => Promise<unknown
   let requests = 0;
   const store = new MeteredStore(wrapStore(source, { read: () => requests++ }).backend.store);
   const page = await read({ ...source, backend: overrideBackend(source.backend, { store }) });
-  // A scan would throw, and its section would then have failed.
+  // A scan would throw, and the page would then contain a failed read result.
   expect(JSON.stringify(page)).not.toContain('no page may scan');
   return { requests, units: store.units };
 }
@@ -47,7 +47,7 @@ async function plantEverything() {
   return { source, ada, holder, small, large };
 }
 
-describe('with thousands of jobs, children and jobs in one line', () => {
+describe('with thousands of jobs, children and jobs in one group', () => {
   it('each page keeps its budget of read units and requests, and none scans', async () => {
     const { source, ada, holder, small, large } = await plantEverything();
     const { next: after } = await readJobs(source);

@@ -1,4 +1,4 @@
-// The jobs and queues of the throwaway stack. They do what their input says, and note it in the table `log`.
+// The jobs and queues of the throwaway stack. They do what their input says, and record it in the table `log`.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
@@ -24,7 +24,7 @@ export const log = defineTable({
   partitionKey: 'id',
 });
 
-const note = (id: string, entry: string) =>
+const recordInLog = (id: string, entry: string) =>
   ({ update: log, key: { id }, append: { entries: [entry] as string[] } }) as const;
 
 const acts = [
@@ -67,7 +67,7 @@ function defineTask<const Name extends string>(name: Name, timeout: Duration) {
       const firstRelease = await job.step('release', () => release);
       if (act === 'wait') await job.waitFor('go', { timeout: hours(1) });
       const output = { at: Date.now(), firstRelease, release };
-      const writes = [note(group, job.key)] as const;
+      const writes = [recordInLog(group, job.key)] as const;
       const body = files[act]?.();
       if (body === undefined) return job.complete({ output, writes });
       const file = await job.writeFile('file', body, { contentType: 'application/octet-stream' });
@@ -89,7 +89,7 @@ async function misbehave(act: Act, group: string, timeout: Duration): Promise<vo
 
 export const task = defineTask('task', seconds(30));
 
-/** Its commands return soon after a crash. app.ts also leaves Lambda's loop detection on for it. */
+/** Its job messages return soon after a crash. app.ts also leaves Lambda's loop detection on for it. */
 export const fragile = defineTask('fragile', seconds(8));
 
 export const childLimit = 3;
@@ -149,7 +149,8 @@ export const listener = defineConsumer({
   name: 'listener',
   events: [task, fragile, parent],
   uses: [log],
-  handle: async ({ job }, { done }) => done({ writes: [note(`${job.groupId}-events`, job.key)] }),
+  handle: async ({ job }, { done }) =>
+    done({ writes: [recordInLog(`${job.groupId}-events`, job.key)] }),
 });
 
 const behaviours = ['fine', 'fails once', 'fails until fixed', 'waits once'] as const;
@@ -166,6 +167,6 @@ export const orders = defineQueue({
       throw transient('slow-down', 'a planned failure', { retryAfter: minutes(10) });
     if (behaviour === 'fails until fixed' && !(await tables.get(log, { id: `${group}-fixed` })))
       throw permanent('not-fixed', 'a planned failure');
-    return done({ writes: [note(group, entry)] });
+    return done({ writes: [recordInLog(group, entry)] });
   },
 });

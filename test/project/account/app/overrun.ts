@@ -1,4 +1,4 @@
-// A handler behind middy whose code ignores its signal. It notes each message in the table `log`.
+// A handler behind middy whose code ignores its signal. It records each message in the table `log`.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
@@ -7,7 +7,7 @@ import { fifoHandler } from '../../../../lib/index.ts';
 
 const dynamo = new DynamoDB({});
 
-const noteMessages = fifoHandler({
+const recordMessages = fifoHandler({
   parse: String,
   async handle({ body, attempt }, { remaining }) {
     const isStalled = body === 'paid' && attempt === 1;
@@ -24,4 +24,4 @@ const noteMessages = fifoHandler({
   },
 });
 
-export const handler = middy(noteMessages);
+export const handler = middy(recordMessages);

@@ -37,15 +37,19 @@ export const permissions: readonly Assumption[] = [
       const update = (pk: string) => ({
         Update: { ...locate(pk), UpdateExpression: 'REMOVE probe' },
       });
-      const [own, foreign, line] = [`job#task-${hash}`, `job#child-${hash}`, `group#task#${hash}`];
+      const [own, foreign, semaphore] = [
+        `job#task-${hash}`,
+        `job#child-${hash}`,
+        `group#task#${hash}`,
+      ];
       const send = (...TransactItems: TransactWriteItem[]) =>
         dynamo.send(new TransactWriteItemsCommand({ TransactItems }));
       return expectAccess({
         allowed: {
           'updating its job and deleting a row of a line': () =>
-            send(update(own), { Delete: locate(line) }),
+            send(update(own), { Delete: locate(semaphore) }),
           'checking both': () =>
-            send({ ConditionCheck: locate(own) }, { ConditionCheck: locate(line) }),
+            send({ ConditionCheck: locate(own) }, { ConditionCheck: locate(semaphore) }),
         },
         denied: {
           'updating its job and then one with another name': () =>

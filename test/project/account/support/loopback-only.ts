@@ -1,4 +1,4 @@
-// The tests load this into every Node.js process of the script. It refuses and notes connections to other machines.
+// The tests load this into every Node.js process of the script. It refuses and records connections to other machines.
 
 import { appendFileSync } from 'node:fs';
 import { Socket } from 'node:net';

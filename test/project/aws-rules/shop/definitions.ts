@@ -75,7 +75,7 @@ async function* breakOff() {
   throw new Error('the source breaks off');
 }
 
-/** A job without a line, whose callers send its command themselves. */
+/** A job without a group or a limit, whose callers send the job's message themselves. */
 export const chore = defineJob({
   name: 'chore',
   input: v.null(),
@@ -144,7 +144,7 @@ export const report = defineJob({
   limit: { concurrency: 1 },
   schedules: {
     often: { cron: '* * * * *', input: 'x'.repeat(20_000), overlap: 'queue' },
-    // These ticks have no group, so they go straight to the limit.
+    // The runs of this schedule have no group, so they go straight to the limit.
     alone: { cron: '* * * * *', input: 'x', overlap: 'skip' },
   },
   run: async () => {},

@@ -17,7 +17,7 @@ async function measure(page: Page, url: string, route: string): Promise<number> 
   return ((await (await response).json()) as Answer<unknown>).readUnits ?? NaN;
 }
 
-describe('with 100,000 jobs in one line, and 100,000 children', () => {
+describe('with 100,000 jobs in one group, and 100,000 children', () => {
   it('each page keeps its budget until a click, and none scans', async () => {
     const { source } = startProject();
     const group = { name: 'seller', key: 'ada' };
