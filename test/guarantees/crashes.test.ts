@@ -41,7 +41,7 @@ async function awaitCrash(local: LocalEnvironment, count: number): Promise<void>
 }
 
 describe.each(['lambda', 'container'] as const)('a job whose worker crashes on %s', (runOn) => {
-  it('keeps its turn, but leaves its slot to another group', async () => {
+  it('keeps its group lock, but leaves its slot to another group', async () => {
     const { starts, run } = createCrashes(2);
     const limit = { concurrency: 1 };
     const call = defineJob({ name: 'call', input: task, group: byCustomer, limit, run });

@@ -37,7 +37,7 @@ describe('a worker', () => {
     ]);
   });
 
-  it('acknowledges a duplicate command without running the job again', async () => {
+  it('acknowledges a duplicate job message without running the job again', async () => {
     const { job, counter } = defineCounted();
     await using local = await startLocal({ jobs: [job] });
     local.faults.deliverTwice('job-count.fifo');

@@ -108,7 +108,7 @@ describe('a target that is broken for 3 hours', () => {
     run: async () => {},
   });
 
-  it('delays no job or event with another name, and gets its commands afterwards', async () => {
+  it('delays no job or event with another name, and gets its job messages afterwards', async () => {
     await using local = await startLocal({ jobs: [plain, grouped] });
     local.faults.outage('job-plain', hours(3));
     await submitEach(local, plain, 'ada', range(300));

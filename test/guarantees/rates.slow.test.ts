@@ -86,7 +86,7 @@ describe('a rate of 10 a minute', () => {
       );
   });
 
-  it('gives no start to the duplicate of a command', async () => {
+  it('gives no start to the duplicate of a job message', async () => {
     const call = defineLimited(tenAMinute);
     await using local = await startLocal({ jobs: [call] });
     local.faults.deliverTwice('job-call.fifo');
@@ -118,7 +118,7 @@ describe('a rate with a backlog', () => {
     expect(await describeJob(local, call, 'bob-0')).toBe('succeeded');
   });
 
-  it('leaves all but one of 30 simultaneous submissions in the line', async () => {
+  it('leaves all but one of 30 simultaneous submissions on the waiting list', async () => {
     const call = defineLimited(oneAnHour);
     await using local = await startLocal({ jobs: [call] });
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 describe('a schedule', () => {
-  it('submits each tick once, wherever its function crashes', async () => {
+  it('submits each scheduled run once, wherever its function crashes', async () => {
     let crashes = 0;
     for (const when of ['before', 'after'] as const)
       for (let nth = 1; ; nth++) {
@@ -13,7 +13,11 @@ describe('a schedule', () => {
           name: 'report',
           input: z.number(),
           schedules: {
-            often: { cron: '*/5 * * * *', input: (tick) => tick.getUTCMinutes(), overlap: 'queue' },
+            often: {
+              cron: '*/5 * * * *',
+              input: (runTime) => runTime.getUTCMinutes(),
+              overlap: 'queue',
+            },
           },
           async run({ input }) {
             runs.push(`minute ${input}`);

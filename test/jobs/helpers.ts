@@ -36,11 +36,11 @@ export function getFailedIds({ batchItemFailures }: SQSBatchResponse): string[] 
   return batchItemFailures.map(({ itemIdentifier }) => itemIdentifier);
 }
 
-/** Runs the relay, and delivers the newest command of a job to a worker that has `timeout` to process it. */
+/** Runs the relay, and delivers the newest message of a job to a worker that has `timeout` to process it. */
 export async function deliverLastJobMessage(backend: TestBackend, job: Job, timeout?: Duration) {
   await runRelay(backend);
-  const command = backend.sent.findLast(({ target }) => target === `job-${job.name}`);
-  const record = createRecord('A1', { body: command?.entry.body ?? '' });
+  const jobMessage = backend.sent.findLast(({ target }) => target === `job-${job.name}`);
+  const record = createRecord('A1', { body: jobMessage?.entry.body ?? '' });
   return createHandlerOn(job, backend)(createSqsEvent(record), createContext(backend, timeout));
 }
 

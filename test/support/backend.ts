@@ -70,7 +70,7 @@ export function createTestBackend() {
     deployed,
     telemetry,
     sent,
-    /** The commands that callers and workers send are kept apart, and use up no `sendResults`. */
+    /** The job messages that callers and workers send are kept apart, and use up no `sendResults`. */
     sentEarly,
     hidden,
     sendResults,

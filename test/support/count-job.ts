@@ -31,7 +31,10 @@ export const countJob = (run: CountRun<Usable>, { uses = [], ...settings }: Atte
 /** A handler that completes its job with the number from the input. */
 export const completeWithInput: CountRun = async (job) => ({ n: job.input.n });
 
-/** Submits a job for each name, and returns their commands. `B2` has the input 2, and its record the message group `B`. */
+/**
+ * Submits a job for each name, and returns the jobs' messages. The job `B2` has the input 2, and its record has the
+ * message group `B`.
+ */
 export async function submitJobMessages(
   backend: TestBackend,
   job: ReturnType<typeof countJob>,
@@ -46,14 +49,14 @@ export async function submitJobMessages(
   return names.map((name) => findJobMessage(backend, name));
 }
 
-/** Returns the newest published command of a job as an SQS record. */
+/** Returns the newest published message of a job as an SQS record. */
 export function findJobMessage(backend: TestBackend, name: string): SQSRecord {
   const { id } = backend.job('count', name) as { id?: string };
-  const command = backend.sent.findLast(
+  const jobMessage = backend.sent.findLast(
     ({ target, entry }) => target === 'job-count' && JSON.parse(entry.body).subject === (id ?? ''),
   );
-  if (command === undefined) throw new Error(`no command of ${name} was published`);
-  return createRecord(name, { body: command.entry.body });
+  if (jobMessage === undefined) throw new Error(`no job message of ${name} was published`);
+  return createRecord(name, { body: jobMessage.entry.body });
 }
 
 /** Runs the relay on all new stream records, and returns all events published so far. */
@@ -69,7 +72,7 @@ export async function runRelay(backend: TestBackend): Promise<readonly Record<st
     .map(({ entry }) => JSON.parse(entry.body));
 }
 
-/** Runs the timer once, as its rule does every minute. */
+/** Runs the timer once, as its scheduled rule does every minute. */
 export function runTimer(backend: TestBackend) {
   return advanceUntilSettled(backend, timerHandler(backend)({}, createContext(backend)));
 }

@@ -41,4 +41,7 @@ export const finalEventTypes: Record<PathOutcome, string> = {
 };
 
 /** Creates an input that is too large for the job's row, so that the worker has to read it from S3. */
-export const createLargeInput = (ending: PathOutcome) => ({ ending, padding: 'x'.repeat(20_000) });
+export const createLargeInput = (outcome: PathOutcome) => ({
+  ending: outcome,
+  padding: 'x'.repeat(20_000),
+});

@@ -8,7 +8,7 @@ export function defineLimited(limit: LimitSettings<Task>, settings: Settings = {
   return defineJob({ name: 'call', input: task, limit, run: async () => {}, ...settings });
 }
 
-/** Creates code that works for a second, and notes how many jobs do so at once. */
+/** Creates code that works for a second, and records how many jobs do so at once. */
 export function createWork() {
   const seen = { running: 0, most: 0, ended: 0 };
   async function run(job: Attempt<Task>) {

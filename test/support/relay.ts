@@ -7,11 +7,11 @@ import { completeWithInput, countJob, findJobMessage, runRelay, runTimer } from 
 
 export const job = countJob(completeWithInput);
 
-/** Submits a job. The relay has not sent its command yet. */
+/** Submits a job. The relay has not sent its message yet. */
 export const submit = (backend: TestBackend, name: string) =>
   createJobs(backend).submit(job, { key: name, input: { n: 1 } });
 
-/** Runs a job whose command was published. Its final event is not published yet. */
+/** Runs a job whose message was published. Its final event is not published yet. */
 export const runJob = (backend: TestBackend, name: string) =>
   createHandlerOn(job, backend)(
     createSqsEvent(findJobMessage(backend, name)),
@@ -31,7 +31,7 @@ export const advanceTime = (backend: TestBackend, duration: Duration): void => {
   backend.clock.step(addDuration(backend.clock.now(), duration));
 };
 
-/** Returns the events and commands that were sent, with their targets and deduplication ids. */
+/** Returns the events and job messages that were sent, with their targets and deduplication ids. */
 export const sentEvents = (backend: TestBackend) =>
   backend.sent
     .filter(({ target }) => target !== 'wake-ups')

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { expectTypeOf, it } from 'vitest';
 import { defineJob } from '../../../lib/index.ts';
 
-it('a schedule takes the job’s input, or a function from the tick to it', () => {
+it('a schedule takes the job’s input, or a function that computes it from the time of the run', () => {
   const cron = '0 2 * * *';
   defineJob({
     name: 'report',
@@ -11,8 +11,8 @@ it('a schedule takes the job’s input, or a function from the tick to it', () =
       fixed: { cron, input: { format: 'csv' } },
       computed: {
         cron,
-        input(tick) {
-          expectTypeOf(tick).toEqualTypeOf<Date>();
+        input(runTime) {
+          expectTypeOf(runTime).toEqualTypeOf<Date>();
           return { format: 'pdf' };
         },
       },

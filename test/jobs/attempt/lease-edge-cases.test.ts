@@ -98,7 +98,7 @@ describe('a renewed lease', () => {
     expect(listWarnings()).toEqual([]);
   });
 
-  it('does not repeat an ending that is invalid', async () => {
+  it('does not repeat the write of an outcome that is invalid', async () => {
     await job.start(job.workFor(10));
     await job.advance(100, async () => {
       job.network = networks.up;
@@ -108,7 +108,7 @@ describe('a renewed lease', () => {
     expect(job.row).toMatchObject({ status: 'failed', failure: { code: 'write-invalid' } });
   });
 
-  it('leaves no alarm behind if the ending is refused', async () => {
+  it('leaves no alarm behind if the write of the outcome is refused', async () => {
     await job.start(job.workFor(10));
     await job.retry(true);
     await job.advance(10);

@@ -124,7 +124,7 @@ describe('the lease of a job in a container', () => {
 
 describe('a job in a container without DynamoDB', () => {
   it.each(['down', 'silent'] as const)(
-    'sends its ending until it is answered (%s)',
+    'sends its outcome until it gets a response (%s)',
     async (name) => {
       await job.start(job.workFor(10));
       await job.advance(599, networks[name]);
@@ -156,7 +156,7 @@ describe('a job in a container without DynamoDB', () => {
     expect(countEvents('write-delayed')).toBe(2);
   });
 
-  it('gives up its ending at a shutdown', async () => {
+  it('gives up saving its outcome at a shutdown', async () => {
     await job.start(job.workFor(10));
     await job.advance(102, networks.down);
     job.shutdown.abort(transient('shutdown', 'the worker stops'));
@@ -165,7 +165,7 @@ describe('a job in a container without DynamoDB', () => {
     expect(job.log).toEqual(['shutdown at 102', 'returned at 102']);
   });
 
-  it('gives up its ending once SQS may show its command', async () => {
+  it('gives up saving its outcome once SQS may make its message visible', async () => {
     job.hiddenUntil = 300;
     await job.start(job.workFor(10));
     await job.advance(400, networks.down);
@@ -176,7 +176,7 @@ describe('a job in a container without DynamoDB', () => {
   it.each([
     [0, 178],
     [300, 298],
-  ])('whose command is hidden until %i s stops at %i s, uncounted', async (hiddenUntil, end) => {
+  ])('whose message is hidden until %i s stops at %i s, uncounted', async (hiddenUntil, end) => {
     job.hiddenUntil = hiddenUntil;
     await job.start(job.workFor(1_000));
     await job.advance(end - 1, networks.hanging);

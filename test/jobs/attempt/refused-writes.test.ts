@@ -114,8 +114,8 @@ describe('a stale worker’s refused write', () => {
 describe('a job without refused writes', () => {
   it('writes only its failures to the table messages', async () => {
     await using local = await startLocal({ jobs: [fullPathJob] });
-    for (const ending of ['complete', 'fail', 'retry-later'] as const)
-      await local.jobs.submit(fullPathJob, { key: ending, input: createLargeInput(ending) });
+    for (const outcome of ['complete', 'fail', 'retry-later'] as const)
+      await local.jobs.submit(fullPathJob, { key: outcome, input: createLargeInput(outcome) });
 
     await local.runUntilIdle();
 

@@ -84,7 +84,7 @@ describe('a worker of an older deployment', () => {
   });
 });
 
-describe('the command of a job', () => {
+describe('the message of a job', () => {
   it('returns after a second if retryLater asks for no delay', async () => {
     const backend = createTestBackend();
     const job = countJob(async ({ retryLater }) => retryLater({ after: seconds(0) }));

@@ -346,7 +346,7 @@ describe('a parent', () => {
     expect(await describeJob(local, double, 'slow-99')).toBe('waiting for time');
   });
 
-  it('keeps its turn while it waits, and frees its slot for its children', async () => {
+  it('keeps its group lock while it waits, and frees its slot for its children', async () => {
     const limit = { name: 'shared', concurrency: 1 };
     const order: number[] = [];
     const grouped = defineJob({

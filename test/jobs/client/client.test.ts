@@ -315,7 +315,7 @@ describe('an operator', () => {
     await expect(jobs.retry(exportJob, 'a')).rejects.toMatchObject({ code: 'job-running' });
   });
 
-  it('retries a failed job with reset limits, a new generation and a new command', async () => {
+  it('retries a failed job with reset limits, a new generation and a new job message', async () => {
     const backend = createTestBackend();
     const jobs = createJobs(backend);
     await jobs.submit(exportJob, { key: 'a', input: { dataset: 'bad' } });

@@ -24,7 +24,7 @@ const crashedOften = runningJob({ crashes: 4 });
 const getGuards = ({ when }: StoreWrite) => when.map(({ guard }) => guard);
 
 describe('the write of a claim', () => {
-  it('claims only a job that is queued for its command, and schedules no sweep', () => {
+  it('claims only a job that is queued for this job message, and schedules no sweep', () => {
     const write = buildClaimWrite(claimRequest());
 
     expect(getGuards(write)).toEqual([
@@ -64,7 +64,7 @@ describe('a claim whose write was refused', () => {
     ['claimed', 'its own attempt running', runningJob({ attemptId: 'B' })],
     ['outdated', 'a waiting job', queuedJob({ status: 'waiting', reason: 'retry' })],
     ['outdated', 'a job that was queued again', queuedJob({ version: 4, queuedVersion: 4 })],
-    ['outdated', 'a job that runs for a later command', runningJob({ queuedVersion: 4 })],
+    ['outdated', 'a job that runs for a later job message', runningJob({ queuedVersion: 4 })],
     ['newer-code', 'a job that newer code began', queuedJob({ codeVersion: 2 })],
     ['already-ended', 'a job that succeeded', queuedJob({ status: 'succeeded' })],
     ['already-ended', 'a failed job', queuedJob({ status: 'failed' })],

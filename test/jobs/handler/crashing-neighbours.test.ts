@@ -63,7 +63,7 @@ describe.each(['lambda', 'container'] as const)('a job that kills its process on
     );
   });
 
-  it('can be cancelled while it is a suspect', async () => {
+  it('can be cancelled while it is a crash suspect', async () => {
     await using local = await startResizing(runOn, ['x!', ...healthy]);
     await local.clock.advance(minutes(20));
 

@@ -68,10 +68,10 @@ describe.each<[string, FillStream]>(Object.entries(waysToFill))('an upload with 
       async (attempt) => ({ n: (await write(attempt, fill, createRows(40, mebibyte))).size }),
       { retry: { maxAttempts: 1 } },
     );
-    const commands = await submitJobMessages(backend, job, 'A1');
+    const jobMessages = await submitJobMessages(backend, job, 'A1');
 
     const handler = createHandlerOn(job, { ...backend, bucket });
-    await handler(createSqsEvent(...commands), createContext(backend));
+    await handler(createSqsEvent(...jobMessages), createContext(backend));
 
     expect(backend.job('count', 'A1')).toMatchObject({
       status: 'waiting',
@@ -91,9 +91,9 @@ it('survives an outage of S3 while it passes on a download of node:http', async 
     response.socket.once('close', () => closed.resolve());
     return { n: (await attempt.writeFile('rows.csv', response, csv)).size };
   });
-  const commands = await submitJobMessages(backend, job, 'A1');
+  const jobMessages = await submitJobMessages(backend, job, 'A1');
 
-  await createHandlerOn(job, backend)(createSqsEvent(...commands), createContext(backend));
+  await createHandlerOn(job, backend)(createSqsEvent(...jobMessages), createContext(backend));
   await closed.promise;
 
   expect(backend.job('count', 'A1')).toMatchObject({ status: 'waiting' });

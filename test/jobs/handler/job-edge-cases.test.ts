@@ -46,7 +46,7 @@ const deliver = (
 const isEnd = ([write]: readonly StoreWrite[]): boolean =>
   write?.kind === 'update' && String(Object(write.set).status ?? 'running') !== 'running';
 
-describe('a batch of commands', () => {
+describe('a batch of job messages', () => {
   it('continues after one of its jobs has failed', async () => {
     const backend = createTestBackend();
     const job = countJob(async (attempt) =>
@@ -167,7 +167,7 @@ describe('a claim that gets no response', () => {
       { status: 'succeeded', generation: 1 },
     ],
     [
-      'returns its command if it never arrived',
+      'returns the job’s message if the claim never arrived',
       'request-lost',
       ['A1'],
       { status: 'queued', generation: 0 },
@@ -188,7 +188,7 @@ describe('a claim that gets no response', () => {
 });
 
 describe('the end of an attempt', () => {
-  it('counts no failure if all responses are lost, and the redelivered command finds the job ended', async () => {
+  it('counts no failure if all responses are lost, and the redelivered message finds the job ended', async () => {
     const backend = createTestBackend();
     const store = createUnreliableStore(backend.store, (writes) =>
       isEnd(writes) ? 'response-lost' : 'arrives',

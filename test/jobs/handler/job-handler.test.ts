@@ -23,17 +23,20 @@ import { type CountRun, completeWithInput, countJob, runRelay } from '../../supp
 import { definePlainTable, own } from '../../support/tables.ts';
 import { advanceClock, type CountJob, endWait, getFailedIds } from '../helpers.ts';
 
-/** Submits a job and returns its command. */
+/** Submits a job and returns its message. */
 async function submitJob(backend: TestBackend, job: CountJob, id = 'A1') {
   await createJobs(backend).submit(job, { key: 'a', input: { n: 1 } });
-  return getLastCommand(backend, id);
+  return getLastJobMessage(backend, id);
 }
 
-/** Runs the relay and returns the newest command. */
-async function getLastCommand(backend: TestBackend, id = 'A1') {
+/** Runs the relay and returns the newest job message. */
+async function getLastJobMessage(backend: TestBackend, id = 'A1') {
   await runRelay(backend);
-  const command = backend.sent.findLast(({ target }) => target === 'job-count');
-  return createRecord(id, { body: command?.entry.body ?? '', group: command?.entry.groupId ?? '' });
+  const jobMessage = backend.sent.findLast(({ target }) => target === 'job-count');
+  return createRecord(id, {
+    body: jobMessage?.entry.body ?? '',
+    group: jobMessage?.entry.groupId ?? '',
+  });
 }
 
 const deliver = (backend: TestBackend, job: CountJob, record: ReturnType<typeof createRecord>) =>
@@ -61,7 +64,7 @@ describe('a worker', () => {
     };
 
     await createJobs(countingBackend).submit(job, { key: 'a', input: { n: 1 } });
-    const record = await getLastCommand(backend);
+    const record = await getLastJobMessage(backend);
     const response = await createHandlerOn(job, countingBackend)(
       createSqsEvent(record),
       createContext(backend),
@@ -77,7 +80,7 @@ describe('a worker', () => {
     expect(backend.job('count', 'a')).not.toHaveProperty('mayHaveOrphans');
   });
 
-  it('acknowledges a duplicate command without shortening the delay of a retry', async () => {
+  it('acknowledges a duplicate job message without shortening the delay of a retry', async () => {
     const backend = createTestBackend();
     const job = countJob(async ({ retryLater }) => retryLater({ after: minutes(7) }));
     const record = await submitJob(backend, job);
@@ -112,7 +115,7 @@ describe('a worker', () => {
     );
   });
 
-  it('acknowledges a command whose job was deleted', async () => {
+  it('acknowledges a message whose job was deleted', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
     const record = await submitJob(backend, job);
@@ -125,7 +128,7 @@ describe('a worker', () => {
     expect(backend.kinds()).toContain('job-message-ignored');
   });
 
-  it('defers the command of an unknown job without counting a failure', async () => {
+  it('defers the message of an unknown job without counting a failure', async () => {
     const backend = createTestBackend();
     const record = await submitJob(backend, countJob(completeWithInput));
     const other = defineJob({ name: 'other', input: v.object({}), run: async () => {} });
@@ -143,7 +146,7 @@ describe('a worker', () => {
   });
 
   it.each([0, 1])(
-    'defers a command if a newer deployment wrote the job’s row, at generation %i',
+    'defers a message if a newer deployment wrote the job’s row, at generation %i',
     async (generation) => {
       const backend = createTestBackend();
       const job = countJob(completeWithInput);
@@ -177,7 +180,7 @@ describe('a worker', () => {
       'the id of a job whose name only starts the same',
       { subject: `count-more-${'0'.repeat(32)}` },
     ],
-  ])('dead-letters a command that has %s, and claims nothing', async (_, wrong) => {
+  ])('dead-letters a job message that has %s, and claims nothing', async (_, wrong) => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
     const record = await submitJob(backend, job);
@@ -199,7 +202,7 @@ describe('a worker', () => {
   });
 
   it.each(['not json', '{}', '{"specversion":"1.0"}'])(
-    'dead-letters only the record whose command it cannot read: %s',
+    'dead-letters only the record that it cannot read as a job message: %s',
     async (body) => {
       const backend = createTestBackend();
       const job = countJob(completeWithInput);
@@ -238,9 +241,9 @@ describe('a handler that does not complete its job', () => {
 
     const first = await deliver(backend, job, record);
     const firstDelay = await endWait(backend, 'count', 'a');
-    const second = await deliver(backend, job, await getLastCommand(backend));
+    const second = await deliver(backend, job, await getLastJobMessage(backend));
     const secondDelay = await endWait(backend, 'count', 'a');
-    const third = await deliver(backend, job, await getLastCommand(backend));
+    const third = await deliver(backend, job, await getLastJobMessage(backend));
 
     expect([first, second, third].flatMap(getFailedIds)).toEqual([]);
     expect(backend.job('count', 'a')).toMatchObject({
@@ -364,7 +367,7 @@ describe('a handler that does not complete its job', () => {
     });
   });
 
-  it('has its command redelivered if DynamoDB rejects every ending', async () => {
+  it('has its message redelivered if DynamoDB rejects every outcome', async () => {
     const backend = createTestBackend();
     const commit = backend.store.commit.bind(backend.store);
     let commits = 0;
@@ -391,7 +394,7 @@ describe('a handler that does not complete its job', () => {
 
     await deliver(backend, job, record);
     const firstDelay = await endWait(backend, 'count', 'a');
-    await deliver(backend, job, await getLastCommand(backend));
+    await deliver(backend, job, await getLastJobMessage(backend));
     const secondDelay = await endWait(backend, 'count', 'a');
 
     expect([firstDelay, secondDelay]).toEqual([minutes(7), minutes(7)]);
@@ -537,7 +540,7 @@ describe('cancelling a job', () => {
     ]);
   });
 
-  it('with force refuses the worker’s completion, and the command is acknowledged', async () => {
+  it('with force refuses the worker’s completion, and the job’s message is acknowledged', async () => {
     const backend = createTestBackend();
     const job: CountJob = countJob(async () => {
       await cancel(backend, job, true);
@@ -566,7 +569,7 @@ describe('retrying a running job with force', () => {
     const record = await submitJob(backend, job);
 
     const response = await deliver(backend, job, record);
-    const again = await deliver(backend, job, await getLastCommand(backend, 'A2'));
+    const again = await deliver(backend, job, await getLastJobMessage(backend, 'A2'));
 
     expect([response, again].map(getFailedIds)).toEqual([['A1'], []]);
     expect(backend.job('count', 'a')).toMatchObject({ status: 'succeeded', generation: 3 });

@@ -108,7 +108,7 @@ describe('a completion with the user’s own writes', () => {
 });
 
 describe('a progress note whose response arrives after the attempt’s end', () => {
-  it('does not change which ending is reported', async () => {
+  it('does not change which outcome is reported', async () => {
     const backend = createTestBackend();
     let respond = (): void => {};
     const late = new Promise<void>((resolve) => {
@@ -191,7 +191,7 @@ describe('an upload that is running at the deadline', () => {
   });
 });
 
-describe('a command', () => {
+describe('a job message', () => {
   it('works on a standard queue too', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);

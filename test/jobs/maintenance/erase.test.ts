@@ -127,7 +127,7 @@ describe('erasing a job', () => {
     await expect(jobs.retry(twoFileJob, 'a')).rejects.toMatchObject({ code: 'job-ended' });
   });
 
-  it('keeps a duplicate command from running it again', async () => {
+  it('keeps a duplicate job message from running it again', async () => {
     const backend = await runToEnd();
     await eraseJob(backend, id, options);
 

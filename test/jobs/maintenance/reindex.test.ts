@@ -8,7 +8,7 @@ import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { collect } from '../../support/collect.ts';
 
-/** Holds its group's turn until it gets a notification. */
+/** Holds its group lock until it gets a notification. */
 const payout = defineJob({
   name: 'payout',
   input: v.null(),
@@ -163,7 +163,7 @@ describe('reindex after a restore', () => {
     expect(await local.jobs.get(call, 'c')).toMatchObject({ reason: 'rate' });
   });
 
-  it('deletes the turn and the entry of jobs that no longer exist, and lets their group go on', async () => {
+  it('deletes the group lock and the waiter row of jobs that no longer exist, and lets their group go on', async () => {
     await using local = await startLocal({ jobs: [payout] });
     await submitPayouts(local, 'a', 'b', 'c');
     for (const key of ['a', 'b']) await edit(local, keyOf('payout', key), { kind: 'delete' });
@@ -186,7 +186,7 @@ describe('reindex after a restore', () => {
     expect(local.row('jobs', key)).toMatchObject({ dueKey, dueAt, listKey });
   });
 
-  it('wakes a parent whose batch has lost the end of its child', async () => {
+  it('wakes a parent whose child batch has lost the end of its child', async () => {
     const parent = defineJob({
       name: 'parent',
       input: v.null(),
@@ -200,7 +200,7 @@ describe('reindex after a restore', () => {
     await local.clock.advance(seconds(10));
     const backup = (await scan(local)).filter(({ pk }) => /^(job|children)#parent/.test(`${pk}`));
     await finish(local, 'a');
-    // SQS would drop the parent's command as a duplicate for 5 minutes.
+    // SQS would drop the parent's job message as a duplicate for 5 minutes.
     await local.clock.advance(minutes(6));
     for (const { pk, sk, ...fields } of backup)
       await edit(local, { pk: String(pk), sk: String(sk) }, { kind: 'put', fields });
@@ -213,7 +213,7 @@ describe('reindex after a restore', () => {
     expect(await local.jobs.get(parent, 'p')).toMatchObject({ status: 'succeeded' });
   });
 
-  it('reports two jobs that both have the turn, and a malformed row', async () => {
+  it('reports two jobs that both have the group lock, and a malformed row', async () => {
     await using local = await startLocal({ jobs: [payout] });
     await submitPayouts(local, 'a');
     await deleteSemaphoreRows(local);

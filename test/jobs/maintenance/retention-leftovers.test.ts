@@ -137,7 +137,7 @@ describe('a family of jobs', () => {
     expect(await listRows(local)).toEqual([]);
   });
 
-  it('loses the batches of the parent together with the parent', async () => {
+  it('loses the child batches of the parent together with the parent', async () => {
     await using local = await startLocal({ jobs: [parent, note] });
     await local.jobs.submit(parent, { key: 'a', input: { children: 21, ending: 'succeeds' } });
 

@@ -177,7 +177,7 @@ describe('a job with a retention', () => {
     expect(() => defineReport({ retention: '30d' as never })).toThrow('got "30d". Leave it out');
   });
 
-  it('refuses a schedule that could submit a deleted tick again', async () => {
+  it('refuses a schedule that could submit a run again after its job was deleted', async () => {
     const schedules = { nightly: { cron: '0 2 * * *', input: '', catchUp: days(4) } };
 
     await expect(startLocal({ jobs: [defineReport({ schedules })] })).rejects.toThrow(
@@ -326,7 +326,7 @@ describe('an expired job', () => {
     expect(await readRefused()).toEqual({ kind: 'read', value: [] });
   });
 
-  it('does not run again for a late command', async () => {
+  it('does not run again for a late job message', async () => {
     const { backend, sweep } = await createExpiredJob('works');
     await sweep();
 

@@ -26,7 +26,7 @@ const relay = (backend: TestBackend, Records: DynamoDBRecord[]) =>
   relayHandler(backend)({ Records }, createContext(backend));
 
 describe('the relay', () => {
-  it('sends a command to its job’s queue, with the same id as the early send', async () => {
+  it('sends a job’s message to its queue, with the same id as the early send', async () => {
     const backend = createTestBackend();
     await submit(backend, 'a');
 
@@ -65,7 +65,7 @@ describe('the relay', () => {
     ]);
   });
 
-  it('sends no command for a job that has moved on since its record', async () => {
+  it('sends no message for a job that has moved on since its record', async () => {
     const backend = createTestBackend();
     await submit(backend, 'a');
     await createJobs(backend).cancel(job, 'a');

@@ -39,7 +39,7 @@ describe('an event that its target rejects', () => {
     expect(sentEvents(backend)).toMatchObject([{ key: 'b' }, { key: 'a', data: { n: 1 } }]);
   });
 
-  it('blocks the later events of its job, but not its command', async () => {
+  it('blocks the later events of its job, but not the job’s message', async () => {
     const backend = await createEndedJobs();
     const failing = countJob(async () => {
       throw permanent('no', 'no');
@@ -125,7 +125,7 @@ describe('a write that the stream loses', () => {
     expect(listTelemetry(backend, 'relay-missed')).toMatchObject([{ count: 1 }]);
   });
 
-  it('has its command sent by the timer after 3 minutes', async () => {
+  it('has its message sent by the timer after 3 minutes', async () => {
     const backend = createTestBackend();
     backend.deployed['count'] = {};
     await submit(backend, 'a');

@@ -129,7 +129,7 @@ describe('the timer', () => {
     ]);
   });
 
-  it('adds one command if two invocations run at once', async () => {
+  it('adds one job message if two invocations run at once', async () => {
     const backend = await createDueJobs('a');
 
     await Promise.all([1, 2].map(() => timerHandler(backend)({}, createContext(backend))));
@@ -245,7 +245,7 @@ describe('a wake-up message', () => {
     expect(sizes.length).toBeLessThanOrEqual(200 / 10 + 8);
   });
 
-  it('gives one command if it arrives twice', async () => {
+  it('gives one job message if it arrives twice', async () => {
     const { backend, body } = await createWakeUp();
 
     await deliver(backend, 21_000, body, body);

@@ -83,7 +83,7 @@ describe('a job whose packed fields were edited', () => {
     expect(await listKeys(backend.bucket)).toEqual([expect.stringMatching(/\/final$/)]);
   });
 
-  it('has its command dead-lettered, and runs once the row is repaired', async () => {
+  it('has its message dead-lettered, and runs once the row is repaired', async () => {
     const { backend, jobs, edit } = await submitReport();
     await runRelay(backend);
     await edit({ events: [{ type: 'report.failed', sequence: 1 }] });

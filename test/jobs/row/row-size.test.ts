@@ -21,7 +21,7 @@ interface Features {
   readonly isTraced?: boolean;
 }
 
-/** Returns the bytes of a job's row after its submission, its claim, its completion and its mark. */
+/** Returns the bytes of a job's row after the job is submitted, claimed, completed and marked as reconciled. */
 async function measureRow({ hasFile, isTraced }: Features, inputBytes: number) {
   const sendInvoice = defineJob({
     name: 'send-invoice',

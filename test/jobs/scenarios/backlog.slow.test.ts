@@ -27,7 +27,7 @@ describe('a healthy backlog', () => {
     onTestFinished(() => void Object.assign(MessageGroups.prototype, { inRandomOrder }));
   }
 
-  // Without the timer's copies of their commands, they take 20 and 100 minutes.
+  // Without the timer's copies of the jobs' messages, they take 20 and 100 minutes.
   it.each([
     { count: 600, duration: 40, bound: 27, workers: 2, batchSize: 10 },
     { count: 200, duration: 600, bound: 200, workers: 2, batchSize: 10 },
@@ -58,10 +58,10 @@ describe.each([1_000, 50_000])('a queue that always shows %i messages', (length)
     const local = startMetered({ jobs: [plain] });
     const { queue } = local.parts.queueWorkers.get('job-plain.fifo') ?? expect.fail();
     queue.countVisible = () => length;
-    return { ...local, commands: queue };
+    return { ...local, jobQueue: queue };
   }
 
-  it('gets 200 commands within a minute after an outage', async () => {
+  it('gets 200 job messages within a minute after an outage', async () => {
     await using local = startBusyQueue();
     local.faults.outage('job-plain', seconds(610));
     await local.jobs.submitMany(plain, createRequests(200));
@@ -74,13 +74,13 @@ describe.each([1_000, 50_000])('a queue that always shows %i messages', (length)
   it.each([
     { count: 1, bound: 3 + 8 },
     { count: 200, bound: 300 },
-  ])('gets $count vanished commands again within $bound minutes', async ({ count, bound }) => {
+  ])('gets $count vanished job messages again within $bound minutes', async ({ count, bound }) => {
     await using local = startBusyQueue();
-    const { send } = local.commands;
-    local.commands.send = () => ({ messageId: 'lost' });
+    const { send } = local.jobQueue;
+    local.jobQueue.send = () => ({ messageId: 'lost' });
     await local.jobs.submitMany(plain, createRequests(count));
     await local.clock.advance(minutes(1));
-    local.commands.send = send;
+    local.jobQueue.send = send;
     expect(local.telemetry('job-claimed')).toEqual([]);
 
     expect(1 + (await countMinutes(local, count))).toBeLessThanOrEqual(bound);

@@ -19,7 +19,7 @@ const report = defineJob({
 const plain = defineJob({ name: 'plain', input: task, run: async () => {} });
 
 describe('jobs.submitMany', () => {
-  it('sends the commands of its jobs without the relay', async () => {
+  it('sends the messages of its jobs without the relay', async () => {
     await using local = await startLocal({ jobs: [plain] });
     local.faults.outage('stream', hours(1));
 

@@ -20,13 +20,13 @@ describe.each([
     ['complete', [0, skew]],
     ['retry-later', [skew, 0]],
     ['fail', [0, skew]],
-  ])('end each job once and leave no orphans (%s)', async (ending, skews) => {
+  ])('end each job once and leave no orphans (%s)', async (outcome, skews) => {
     await using local = await startLocal({ jobs: [fullPathJob], clockSkews: skews });
     local.faults.deliverTwice('job-walk.fifo');
     const frozen = local.faults.freeze({ at: 'write', when: 'after' });
     const keys = ['a', 'b', 'c', 'd'];
     for (const key of keys)
-      await local.jobs.submit(fullPathJob, { key, input: createLargeInput(ending) });
+      await local.jobs.submit(fullPathJob, { key, input: createLargeInput(outcome) });
     await local.clock.advance(minutes(10));
     frozen.thaw();
 
@@ -34,11 +34,11 @@ describe.each([
 
     expect(idleResult).toEqual({ kind: 'idle' });
     const events = local.events(fullPathJob);
-    expect(events.map(({ type }) => type)).toEqual(keys.map(() => finalEventTypes[ending]));
+    expect(events.map(({ type }) => type)).toEqual(keys.map(() => finalEventTypes[outcome]));
     expect(events.map(({ sequence }) => sequence)).toEqual([1, 1, 1, 1]);
     const results = await Promise.all(keys.map((it) => getFile(local.jobs, fullPathJob, it)));
     const promoted = results.flatMap((it) => it?.key ?? []);
-    expect(promoted).toHaveLength(ending === 'fail' ? 0 : 4);
+    expect(promoted).toHaveLength(outcome === 'fail' ? 0 : 4);
     expect(await listKeys(local.backend.bucket)).toEqual(promoted.sort());
   });
 });

@@ -30,7 +30,10 @@ const hooks = { latency: () => milliseconds(10) };
 
 const count = 100;
 
-/** With two lines, the relay often tries a grant that a worker is making too, and a refused write is charged. */
+/**
+ * If a job has both a group and a limit, the relay often tries to assign a slot that a worker is assigning too, and a
+ * refused write is charged.
+ */
 const overlap = 3;
 
 type Load = 'idle' | 'backlog' | 'backlog in batches';
@@ -53,7 +56,7 @@ async function measure(settings: Settings, load: Load) {
 
 describe('a job', () => {
   it.each<[string, number, number, Settings, Load]>([
-    ['without a line', 6, 9, {}, 'idle'],
+    ['without a group or limit', 6, 9, {}, 'idle'],
     ['in an idle group', 12, 15, { group: byCustomer }, 'idle'],
     ['in a busy group', 16, 26, { group: byCustomer }, 'backlog'],
     ['under a limit with a free slot', 12, 14, { limit: { concurrency: 20 } }, 'idle'],

@@ -10,14 +10,14 @@ import {
 import { getFile } from '../../support/job-file.ts';
 
 /** Runs three jobs of one group with a fault. */
-async function runScenario(ending: PathOutcome, fault: (local: LocalEnvironment) => void) {
+async function runScenario(pathOutcome: PathOutcome, fault: (local: LocalEnvironment) => void) {
   await using local = await startLocal({ jobs: [groupedFullPathJob] });
   fault(local);
   const keys = ['a', 'b', 'c'];
   for (const key of keys)
     await local.jobs.submit(groupedFullPathJob, {
       key,
-      input: createLargeInput(ending),
+      input: createLargeInput(pathOutcome),
     });
 
   const idleResult = await local.runUntilIdle();
@@ -42,16 +42,16 @@ async function runScenario(ending: PathOutcome, fault: (local: LocalEnvironment)
 /** Checks that each job ended once, that the ends were published in order, and that no orphan is left. */
 function check(
   outcome: Awaited<ReturnType<typeof runScenario>>,
-  ending: PathOutcome,
+  pathOutcome: PathOutcome,
   label: string,
 ): void {
-  const end = ending === 'fail' ? 'failed' : 'succeeded';
+  const end = pathOutcome === 'fail' ? 'failed' : 'succeeded';
   expect(outcome.idleResult, label).toEqual({ kind: 'idle' });
   expect(
     outcome.views.map((view) => view?.status),
     label,
   ).toEqual([end, end, end]);
-  const ends = outcome.events.filter(({ type }) => type === finalEventTypes[ending]);
+  const ends = outcome.events.filter(({ type }) => type === finalEventTypes[pathOutcome]);
   expect(new Set(ends.map(({ id }) => id)).size, label).toBe(3);
   expect(new Set(outcome.events.map(({ id }) => id)).size, label).toBe(3);
   expect([...new Set(ends.map(({ job }) => job.key))], label).toEqual(['a', 'b', 'c']);
@@ -66,14 +66,14 @@ describe.each<[string, PathOutcome]>([
   ['relay', 'retry-later'],
   ['wake-ups', 'retry-later'],
   ['cleanup', 'fail'],
-])('a crash at each step of %s (%s)', (functionName, ending) => {
+])('a crash at each step of %s (%s)', (functionName, pathOutcome) => {
   it('still ends every job, publishes every end and leaves no orphan', async () => {
     let step = 1;
     for (; ; step++) {
-      const outcome = await runScenario(ending, (local) =>
+      const outcome = await runScenario(pathOutcome, (local) =>
         local.faults.crash({ step, functionName, worker: 1 }),
       );
-      check(outcome, ending, `step ${step}`);
+      check(outcome, pathOutcome, `step ${step}`);
       if (outcome.triggered === 0) break;
     }
 
@@ -91,18 +91,18 @@ describe.each<[FaultPoint, PathOutcome]>([
   ['publish', 'complete'],
   ['assign', 'complete'],
   ['mark-reconciled', 'complete'],
-])('a lost response at %s (%s)', (at, ending) => {
+])('a lost response at %s (%s)', (at, pathOutcome) => {
   it('causes no failure, and each job ends once', async () => {
-    const outcome = await runScenario(ending, (local) => local.faults.loseResponse(at));
+    const outcome = await runScenario(pathOutcome, (local) => local.faults.loseResponse(at));
 
     expect(outcome.triggered).toBe(1);
-    check(outcome, ending, at);
-    if (ending !== 'fail') expect(outcome.failed).toEqual([]);
+    check(outcome, pathOutcome, at);
+    if (pathOutcome !== 'fail') expect(outcome.failed).toEqual([]);
     expect(outcome.views.every((view) => (view?.generation ?? 9) <= 2)).toBe(true);
   });
 });
 
-describe('a command that is delivered twice', () => {
+describe('a job message that is delivered twice', () => {
   it('runs once', async () => {
     const outcome = await runScenario('complete', (local) =>
       local.faults.deliverTwice('job-walk.fifo'),

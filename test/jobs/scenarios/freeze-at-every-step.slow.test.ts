@@ -10,10 +10,10 @@ import {
 import { getFile } from '../../support/job-file.ts';
 
 /** Freezes a function's first worker at a step, and thaws it after the job has ended. */
-async function runScenario(ending: PathOutcome, functionName: string, step: number) {
+async function runScenario(pathOutcome: PathOutcome, functionName: string, step: number) {
   await using local = await startLocal({ jobs: [fullPathJob] });
   const frozen = local.faults.freeze({ step, functionName, worker: 1 });
-  await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput(ending) });
+  await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput(pathOutcome) });
   await local.runUntilIdle();
   const before = await local.jobs.get(fullPathJob, 'a');
   const published = local.events(fullPathJob).length;
@@ -36,20 +36,21 @@ async function runScenario(ending: PathOutcome, functionName: string, step: numb
 
 describe.each<PathOutcome>(['complete', 'fail', 'retry-later'])(
   'a worker that freezes at each of its steps in turn (%s)',
-  (ending) => {
+  (pathOutcome) => {
     it('changes nothing and publishes nothing once its job was retried', async () => {
       let step = 1;
       let refusedWrites = 0;
       let crashes = 0;
       for (; ; step++) {
-        const outcome = await runScenario(ending, 'job-walk', step);
+        const outcome = await runScenario(pathOutcome, 'job-walk', step);
         if (!outcome.triggered) break;
 
         expect(outcome.idleResult, `step ${step}`).toEqual({ kind: 'idle' });
         expect(outcome.after, `step ${step}`).toEqual(outcome.before);
         expect(outcome.events.length, `step ${step}`).toBe(outcome.published);
-        expect(outcome.events.map(({ type }) => type)).toEqual([finalEventTypes[ending]]);
-        if (ending !== 'fail') expect(outcome.result, `step ${step}`).toMatchObject({ size: 6 });
+        expect(outcome.events.map(({ type }) => type)).toEqual([finalEventTypes[pathOutcome]]);
+        if (pathOutcome !== 'fail')
+          expect(outcome.result, `step ${step}`).toMatchObject({ size: 6 });
         // DynamoDB refuses a request that was already on its way. Later requests are never sent.
         expect(outcome.refusedWrites, `step ${step}`).toBeLessThanOrEqual(1);
         refusedWrites += outcome.refusedWrites;

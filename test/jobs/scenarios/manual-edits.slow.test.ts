@@ -70,7 +70,7 @@ describe('a parent whose child was deleted', () => {
 });
 
 describe('a cancelled parent with a malformed child', () => {
-  it('cancels all others, and reads only that batch again', async () => {
+  it('cancels all others, and reads only that child batch again', async () => {
     await using local = await startParent(100);
     await edit(local, slow, 'child0-0', { version: 'one' });
 
@@ -90,7 +90,7 @@ describe('a cancelled parent with a malformed child', () => {
   });
 });
 
-describe('a job that has the turn, and whose status was set to cancelled by hand', () => {
+describe('a job that has the group lock, and whose status was set to cancelled by hand', () => {
   async function start() {
     const local = startMetered({ jobs: [slow] });
     await local.jobs.submitMany(slow, [request('ada', 0), request('ada', 1)]);
@@ -99,7 +99,7 @@ describe('a job that has the turn, and whose status was set to cancelled by hand
     return local;
   }
 
-  it('loses the turn within two hours', async () => {
+  it('loses the group lock within two hours', async () => {
     await using local = await start();
 
     await local.clock.advance(hours(2.1));

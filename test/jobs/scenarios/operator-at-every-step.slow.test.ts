@@ -50,7 +50,7 @@ describe.each<[string, Action, readonly string[]]>([
 ])(
   'an operator who %s while the worker is frozen at each of its steps in turn',
   (_, action, ends) => {
-    it('ends up with one published ending, which the thawed worker does not change', async () => {
+    it('ends up with one published outcome, which the thawed worker does not change', async () => {
       const statuses = new Set<string | undefined>();
       let step = 1;
       for (; ; step++) {

@@ -57,7 +57,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
       );
       await local.runUntilIdle();
       local.meter.requests = 0;
-      // The local rules leave out the invocations that would find nothing, so the test makes them itself.
+      // The local runtime's scheduled rules skip the invocations that would find nothing, so the test makes them.
       for (const minute of range(days(1) / minutes(1))) {
         await local.parts.timer.invoke({});
         if (minute % 60 === 0) await local.parts.sweeper.invoke({});
@@ -73,7 +73,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
     expect(many).toBe(few);
   });
 
-  it('in a backlog, the timer resends at most one command a minute', async () => {
+  it('in a backlog, the timer resends at most one job message a minute', async () => {
     await using local = startMetered({ jobs: [plain] });
     local.parts.queueWorkers.get('job-plain.fifo')?.mapping.stop();
     await local.jobs.submitMany(
@@ -84,7 +84,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
     await local.clock.advance(hours(0.5));
 
     const counts = local.telemetry('job-messages-resent').map(({ count }) => count);
-    print(`a backlog of ${size}: at most ${Math.max(...counts)} commands a minute`);
+    print(`a backlog of ${size}: at most ${Math.max(...counts)} job messages a minute`);
     expect(counts.length).toBeGreaterThan(20);
     expect(Math.max(...counts)).toBe(1);
   });

@@ -127,7 +127,7 @@ describe('a group whose topic fails', () => {
     },
   );
 
-  it('for longer than the retention loses neither the event nor the turn', async () => {
+  it('for longer than the retention loses neither the event nor the group lock', async () => {
     const brief = defineBook({ retention: days(1) });
     await using local = await startLocal({ jobs: [brief] });
     local.faults.outage('events', hours(26));

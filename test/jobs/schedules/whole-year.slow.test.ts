@@ -34,11 +34,11 @@ it(
       await local.clock.advance(days(1));
     }
 
-    const ticks = dates.map((date) => `${date} ${date === '2026-03-29' ? '03:00' : '02:30'}`);
-    expect(local.events(report).map(({ data }) => data)).toEqual(ticks);
+    const runTimes = dates.map((date) => `${date} ${date === '2026-03-29' ? '03:00' : '02:30'}`);
+    expect(local.events(report).map(({ data }) => data)).toEqual(runTimes);
     const late = local
       .telemetry('job-submitted')
-      .filter(({ at }, day) => format(at) !== ticks[day]);
+      .filter(({ at }, day) => format(at) !== runTimes[day]);
     expect(late.map(({ at }) => at)).toEqual(
       outages.map((date) => Date.parse(`2026-${date}T03:00Z`)),
     );

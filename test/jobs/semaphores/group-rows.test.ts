@@ -12,7 +12,7 @@ const grouped = defineJob({
   run: async () => {},
 });
 
-/** The first job gets the group's turn, and the second waits in its line. */
+/** The first job gets the group lock, and the second joins the group's waiting list. */
 async function submitTwoJobs() {
   const backend = createTestBackend();
   for (const key of ['a', 'b'])
@@ -22,7 +22,7 @@ async function submitTwoJobs() {
   return { backend, semaphoreRows };
 }
 
-describe('the rows of a group’s line', () => {
+describe('the rows of a group’s semaphore', () => {
   it('are skipped by a replay', async () => {
     const { backend } = await submitTwoJobs();
 

@@ -153,7 +153,7 @@ describe('the jobs of a group', () => {
     expect(local.listSemaphoreRows()).toEqual([]);
   });
 
-  it('go on, with a report, after an entry was deleted by hand', async () => {
+  it('go on, with a report, after a waiter row was deleted by hand', async () => {
     const { payout, ended } = defineOrdered(async (job) => {
       if (job.input.n === 0) await job.sleep('pause', hours(3));
     });

@@ -81,7 +81,7 @@ describe('a deployment that changes a rate', () => {
     },
   );
 
-  it('no longer holds back the jobs in the line if it removes the limit', async () => {
+  it('no longer holds back the waiting jobs if it removes the limit', async () => {
     const { job: call, deploy } = createDeployable(perHour(60));
     await using local = await startLocal({ jobs: [call] });
     await submitList(local, call, 5);

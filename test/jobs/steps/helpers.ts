@@ -48,7 +48,7 @@ export async function submitSteps(code: Code, settings?: Settings, backend = cre
       const vote = await prepareNotification(getDefinition(job), { name: 'vote', id, data });
       return notifyJob(engine, createJobId('steps', 'a'), vote);
     },
-    /** Lets a retry delay pass, delivers the newest command, and returns the job afterwards. */
+    /** Lets a retry delay pass, delivers the newest job message, and returns the job afterwards. */
     async deliver(deployed = job) {
       if (row().reason === 'retry') await endWait(backend, 'steps', 'a');
       const response = await advanceUntilSettled(backend, deliverLastJobMessage(backend, deployed));

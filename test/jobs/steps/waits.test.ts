@@ -118,7 +118,7 @@ describe('a wait for a notification', () => {
     expect(await deliver()).toMatchObject({ output: 'yes' });
   });
 
-  it('acknowledges its command if the response was lost and the job is woken already', async () => {
+  it('acknowledges its message if the response was lost and the job is woken already', async () => {
     const { deliver, notify, backend } = await submitSteps(awaitVote);
     interceptWrite(backend, 'wakeAt', async (send) => {
       await send();
@@ -139,7 +139,7 @@ describe('a wait for a notification', () => {
 });
 
 describe('a waiting job', () => {
-  it('acknowledges a repeated command without running', async () => {
+  it('acknowledges a repeated job message without running', async () => {
     const { deliver } = await submitSteps(awaitVote);
     await deliver();
 
@@ -173,7 +173,7 @@ describe('startAt', () => {
   const job = stepsJob(async ({ codeVersion }) => codeVersion, { codeVersion: 2 });
   const request = (time: number) => ({ key: 'a', input: null, startAt: new Date(testTime(time)) });
 
-  it('sends no command until the job is woken, for example by a retry', async () => {
+  it('sends no job message until the job is woken, for example by a retry', async () => {
     const backend = createTestBackend();
     const jobs = createJobs(backend);
 

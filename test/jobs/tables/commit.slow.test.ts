@@ -263,7 +263,7 @@ describe('job.commit and an operator', () => {
 });
 
 describe.each([
-  ['no line', {}],
+  ['no group or limit', {}],
   ['a group', { group: { name: 'account', key: (): string => 'ada' } }],
   ['a limit', { limit: { name: 'bank', concurrency: 1 } }],
   [
@@ -273,11 +273,11 @@ describe.each([
       limit: { name: 'bank', concurrency: 1 },
     },
   ],
-])('job.commit with submissions, where both kinds of jobs have %s', (_, lines) => {
+])('job.commit with submissions, where both kinds of jobs have %s', (_, settings) => {
   const receipt = defineJob({
     name: 'receipt',
     input: z.string(),
-    ...lines,
+    ...settings,
     uses: [accounts],
     run: (job) =>
       job.commit('note', [{ update: accounts, key: ada, append: { tags: [job.input] } }]),
@@ -285,7 +285,7 @@ describe.each([
   const pay = defineJob({
     name: 'pay',
     input: z.null(),
-    ...lines,
+    ...settings,
     uses: [accounts, receipt],
     run: (job) =>
       job.commit('pay', [
@@ -301,7 +301,7 @@ describe.each([
     await local.jobs.submit(pay, request);
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
     const { tags = [], withdrawals } = (await readAccount(local)) ?? {};
-    const receipts = 'group' in lines ? tags : tags.toSorted();
+    const receipts = 'group' in settings ? tags : tags.toSorted();
     return { job: await local.jobs.get(pay, 'a'), receipts, withdrawals };
   }
 

@@ -68,10 +68,10 @@ export function visibilityContract(
     it('lets no message overtake one that is retried before it, and is hidden again', async () => {
       const { visibility, queue, ...fixture } = await open();
       await fixture.send(['A1', 'A2']);
-      const [head, follower] = await fixture.receive();
+      const [head, laterMessage] = await fixture.receive();
       await visibility.changeVisibility(queue, [
         { ...createChange(head, zero), groupId: 'A' },
-        { ...createChange(follower, seconds(2)), groupId: 'A' },
+        { ...createChange(laterMessage, seconds(2)), groupId: 'A' },
       ]);
       expect(bodies(await fixture.receive())[0]).toBe('A1');
 
