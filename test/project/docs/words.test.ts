@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { commands } from '../../../lib/tools/cli/commands.ts';
 import { runCli } from '../../support/cli.ts';
-import { pages } from './pages.ts';
+import { listFiles, pages } from './pages.ts';
 
 /** Words of the source, or of earlier versions, that have no everyday meaning in our docs. */
 const internalWords =
@@ -11,7 +11,14 @@ const internalWords =
 /** Whoever creates the jobs table by hand needs the real name of this attribute, and a raw event shows it too. */
 const attributeName = /`incarnation` \(string\)|"incarnation":/g;
 
-const read = (page: string) => readFileSync(page, 'utf8');
+/**
+ * Private words that the source no longer uses. Others, such as "line", "turn" and "command", are not listed because
+ * they still have their everyday meaning there. "Words of the source" in architecture.md has the current terms.
+ */
+const retiredWords =
+  /\b(follow(s|ed|ing)?[- ]ups?|tickets?|followers?|early targets?|hand(s|ed|ing)?[- ]back|(?<!crash )suspects?)\b/gi;
+
+const read = (path: string) => readFileSync(path, 'utf8');
 
 describe('internal words', () => {
   it('are on no page for users', () => {
@@ -36,3 +43,27 @@ describe('internal words', () => {
     },
   );
 });
+
+describe('retired words', () => {
+  it('are in no file of lib/', () => {
+    const found = ['.ts', '.tsx']
+      .flatMap((extension) => listFiles('lib', extension))
+      .flatMap((file) => findRetiredWords(read(file)).map((word) => `${file}: ${word}`));
+
+    expect(found).toEqual([]);
+  });
+
+  it.each([
+    ['a comment', '// The follow-up passes the lock on.', 'follow-up'],
+    ['a name', 'const lastTicket = 7;', 'Ticket'],
+    ['a comment that wraps', '// The job is followed\n// up later.', 'followed up'],
+  ])('are found in %s', (_place, source, word) => {
+    expect(findRetiredWords(source)).toEqual([word]);
+  });
+});
+
+function findRetiredWords(source: string): readonly string[] {
+  const withJoinedComments = source.replace(/\n\s*(\/\/|\*) /g, ' ');
+  const withSplitNames = withJoinedComments.replace(/([a-z])([A-Z])/g, '$1 $2');
+  return withSplitNames.match(retiredWords) ?? [];
+}
