@@ -187,7 +187,7 @@ describe('existing resources of a Lanekeeper', () => {
       }),
     ],
     [
-      `jobsTable has an index "due" that doesn't project entry`,
+      `jobsTable has an index "due" that doesn't project waiterKey`,
       (stack) => {
         const projectionType = dynamodb.ProjectionType.KEYS_ONLY;
         const globalSecondaryIndexes = indexes.map((index) => ({ ...index, projectionType }));

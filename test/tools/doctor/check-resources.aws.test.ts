@@ -118,7 +118,7 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
       'lacks a field',
       withDueIndex('dueAt', 'N', 'KEYS_ONLY'),
       'index-projection-wrong',
-      "doesn't project entry",
+      "doesn't project waiterKey",
     ],
   ])(
     'reports an index "due" that %s, and the other missing indexes',
