@@ -29,7 +29,7 @@ export async function buildReport({ local, keys }: ExportsResult) {
     publishedEvents,
     duplicates: {
       submissions: requests.length - local.telemetry('job-submitted').length,
-      commands: local.telemetry('message-repeated').filter(isJobMessage).length,
+      jobMessages: local.telemetry('message-repeated').filter(isJobMessage).length,
       events: events.length - publishedEvents,
     },
     catalogue: await describeCatalogue(local, views),

@@ -8,16 +8,16 @@ const defineWalk = (settings: { readonly group?: () => string }) =>
   defineJob({
     name: 'walk',
     input: v.object({
-      ending: v.picklist(['complete', 'fail', 'retry-later']),
+      outcome: v.picklist(['complete', 'fail', 'retry-later']),
       padding: v.string(),
     }),
     ...settings,
     async run(job) {
       await job.progress({ half: true });
       const file = await job.writeFile('chunks.txt', createChunks(), { contentType: 'text/plain' });
-      if (job.input.ending === 'fail')
+      if (job.input.outcome === 'fail')
         throw permanent('requested', 'the input requested a failure');
-      if (job.input.ending === 'retry-later' && job.generation === 1)
+      if (job.input.outcome === 'retry-later' && job.generation === 1)
         return job.retryLater({ after: seconds(1) });
       return job.complete({ file, output: { generation: job.generation } });
     },
@@ -42,6 +42,6 @@ export const finalEventTypes: Record<PathOutcome, string> = {
 
 /** Creates an input that is too large for the job's row, so that the worker has to read it from S3. */
 export const createLargeInput = (outcome: PathOutcome) => ({
-  ending: outcome,
+  outcome,
   padding: 'x'.repeat(20_000),
 });

@@ -102,14 +102,14 @@ describe('a large input', () => {
 describe('a family of jobs', () => {
   const parent = defineJob({
     name: 'parent',
-    input: v.object({ children: v.number(), ending: v.picklist(['sleeps', 'fails', 'succeeds']) }),
+    input: v.object({ children: v.number(), outcome: v.picklist(['sleeps', 'fails', 'succeeds']) }),
     uses: [note],
     retention: days(10),
     async run(job) {
       const requests = Array.from({ length: job.input.children }, () => ({ input: '' }));
       const children = await job.all('notes', note, requests);
-      if (job.input.ending === 'fails') throw permanent('requested', 'as requested');
-      if (job.input.ending === 'sleeps') await job.sleep('pause', days(8));
+      if (job.input.outcome === 'fails') throw permanent('requested', 'as requested');
+      if (job.input.outcome === 'sleeps') await job.sleep('pause', days(8));
       return (await children.results().toArray()).map(({ status }) => status);
     },
   });
@@ -118,7 +118,7 @@ describe('a family of jobs', () => {
 
   it('keeps a child beyond its retention while its parent is open', async () => {
     await using local = await startLocal({ jobs: [parent, note] });
-    await local.jobs.submit(parent, { key: 'a', input: { children: 1, ending: 'sleeps' } });
+    await local.jobs.submit(parent, { key: 'a', input: { children: 1, outcome: 'sleeps' } });
 
     await local.clock.advance(days(9.5));
 
@@ -128,7 +128,7 @@ describe('a family of jobs', () => {
 
   it('keeps a child for as long as its failed parent can be retried', async () => {
     await using local = await startLocal({ jobs: [parent, note] });
-    await local.jobs.submit(parent, { key: 'a', input: { children: 1, ending: 'fails' } });
+    await local.jobs.submit(parent, { key: 'a', input: { children: 1, outcome: 'fails' } });
 
     await local.clock.advance(days(9.9));
     expect(await countChildren(local)).toBe(1);
@@ -139,7 +139,7 @@ describe('a family of jobs', () => {
 
   it('loses the child batches of the parent together with the parent', async () => {
     await using local = await startLocal({ jobs: [parent, note] });
-    await local.jobs.submit(parent, { key: 'a', input: { children: 21, ending: 'succeeds' } });
+    await local.jobs.submit(parent, { key: 'a', input: { children: 21, outcome: 'succeeds' } });
 
     await local.clock.advance(days(9.9));
     expect(await listRows(local, 'children#')).toHaveLength(2);

@@ -56,7 +56,7 @@ describe('the demo', () => {
       publishedEvents: 14,
       // One job message is delivered twice, and the messages of the crashed and the frozen worker return after their
       // jobs' retries.
-      duplicates: { submissions: 13, commands: 3, events: 1 },
+      duplicates: { submissions: 13, jobMessages: 3, events: 1 },
       catalogue: { exports: 13, differences: [], filledGaps: 1, staleEvents: 1, crashes: 1 },
     });
     expect(report.catalogue.duplicateEvents).toBeGreaterThanOrEqual(2);

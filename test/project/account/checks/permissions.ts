@@ -46,7 +46,7 @@ export const permissions: readonly Assumption[] = [
         dynamo.send(new TransactWriteItemsCommand({ TransactItems }));
       return expectAccess({
         allowed: {
-          'updating its job and deleting a row of a line': () =>
+          'updating its job and deleting a row of a semaphore': () =>
             send(update(own), { Delete: locate(semaphore) }),
           'checking both': () =>
             send({ ConditionCheck: locate(own) }, { ConditionCheck: locate(semaphore) }),

@@ -147,7 +147,7 @@ export const queues: readonly Assumption[] = [
   {
     id: 'deduplication-ends',
     claim:
-      'SQS forgets a deduplication id after 5 minutes, even if duplicates arrive meanwhile. So the timer can resend a lost command',
+      'SQS forgets a deduplication id after 5 minutes, even if duplicates arrive meanwhile. So the timer can resend a lost job message',
     source: 'API reference of SendMessage, which does not say whether a copy extends the time',
     code: 'lib/jobs/engine/messages.ts',
     method: 'Sends the same message every 30 seconds, until it is delivered again',
