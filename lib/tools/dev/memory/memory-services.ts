@@ -130,7 +130,7 @@ export class MemoryServices implements Services, Disposable {
     this.store.createPlainTable(table);
   }
 
-  /** Lets the commands of a job that the config lacks wait in its queue, so that it runs as soon as it is listed. */
+  /** Lets the messages of a job that the config lacks wait in its queue, so that it runs as soon as it is listed. */
   #connectUnlistedJob(target: string): void {
     const prefix = targets.job('');
     if (this.#sqs.sendTargets.has(target) || !target.startsWith(prefix)) return;
