@@ -53,14 +53,14 @@ standardQueueContract('a queue in memory', async () => {
 describe('the length of a target', () => {
   it('includes messages behind one in flight, and that one again when it is visible', async () => {
     const { queue, clock, send, receive } = createQueue();
-    const sender = createMemorySender(new Map([['commands', queue]]));
+    const sender = createMemorySender(new Map([['jobs', queue]]));
     send('A1', 'A2', 'A3');
 
     receive(1);
-    const whileHidden = await sender.countMessages('commands');
+    const whileHidden = await sender.countMessages('jobs');
     advanceSync(clock, minutes(1));
 
-    expect([whileHidden, await sender.countMessages('commands')]).toEqual([2, 3]);
+    expect([whileHidden, await sender.countMessages('jobs')]).toEqual([2, 3]);
   });
 
   it('is unknown for a topic', async () => {

@@ -32,7 +32,7 @@ describe.each([
     const step = defineJob({
       name: 'step',
       input: v.number(),
-      ...(isOrdered && { group: () => 'line' }),
+      ...(isOrdered && { group: () => 'all' }),
       async run({ key }) {
         started.push(key);
       },

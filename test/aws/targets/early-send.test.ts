@@ -15,7 +15,7 @@ afterEach(() => void vi.unstubAllEnvs());
 
 describe('an early send on AWS', () => {
   it.each([
-    ['a queue', 'http://127.0.0.1/000000000000/commands.fifo', { isEarly: true }],
+    ['a queue', 'http://127.0.0.1/000000000000/jobs.fifo', { isEarly: true }],
     ['a topic', 'arn:aws:sns:us-east-1:000000000000:events.fifo', { isEarly: true }],
     ['a delayed message', 'http://127.0.0.1/000000000000/wake-ups', { delay: seconds(0) }],
   ] as const)(
@@ -39,7 +39,7 @@ describe('an early send on AWS', () => {
   );
 
   it.each([
-    ['a standard queue', 'http://127.0.0.1/000000000000/commands'],
+    ['a standard queue', 'http://127.0.0.1/000000000000/jobs'],
     ['a standard topic', 'arn:aws:sns:us-east-1:000000000000:events'],
     ['a bus', 'arn:aws:events:us-east-1:000000000000:event-bus/events.fifo'],
   ])('is refused for %s, which would deliver both copies', async (_, address) => {

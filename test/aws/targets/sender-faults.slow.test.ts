@@ -11,8 +11,8 @@ import { type StubResponse, startStubEndpoint } from '../support/stub-endpoint.t
 useFakeCredentials();
 
 const targets = {
-  queue: 'http://127.0.0.1/000000000000/commands.fifo',
-  'queue-by-arn': 'arn:aws:sqs:us-east-1:000000000000:commands.fifo',
+  queue: 'http://127.0.0.1/000000000000/jobs.fifo',
+  'queue-by-arn': 'arn:aws:sqs:us-east-1:000000000000:jobs.fifo',
   topic: 'arn:aws:sns:us-east-1:000000000000:events.fifo',
   bus: 'arn:aws:events:us-east-1:000000000000:event-bus/events',
 };

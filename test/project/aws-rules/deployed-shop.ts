@@ -95,7 +95,9 @@ export async function runShop(account: Account): Promise<void> {
     backend.sender.send('queue-returns', [
       { id: '1', groupId: parseGroupId('a'), body: '"large"' },
     ]),
-    backend.sender.send('job-chore', [{ id: '1', groupId: parseGroupId('a'), body: 'no command' }]),
+    backend.sender.send('job-chore', [
+      { id: '1', groupId: parseGroupId('a'), body: 'no job message' },
+    ]),
     // The function for schedules waits for the next full minute, and submits that minute's scheduled runs.
     account.runSchedules(),
   ]);

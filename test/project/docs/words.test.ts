@@ -16,7 +16,7 @@ const attributeName = /`incarnation` \(string\)|"incarnation":/g;
  * they still have their everyday meaning there. "Words of the source" in architecture.md has the current terms.
  */
 const retiredWords =
-  /\b(follow(s|ed|ing)?[- ]ups?|tickets?|followers?|early targets?|hand(s|ed|ing)?[- ]back|(?<!crash )suspects?)\b/gi;
+  /\b(follow(s|ed|ing)?( \w+){0,2}[- ]ups?|tickets?|followers?|early targets?|hand(s|ed|ing)?( \w+){0,2}[- ]back|(?<!crash )suspects?)\b/gi;
 
 const read = (path: string) => readFileSync(path, 'utf8');
 
@@ -55,6 +55,7 @@ describe('retired words', () => {
 
   it.each([
     ['a comment', '// The follow-up passes the lock on.', 'follow-up'],
+    ['a verb with its object', '// The relay follows the job up.', 'follows the job up'],
     ['a name', 'const lastTicket = 7;', 'Ticket'],
     ['a comment that wraps', '// The job is followed\n// up later.', 'followed up'],
   ])('are found in %s', (_place, source, word) => {

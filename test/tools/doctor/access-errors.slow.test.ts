@@ -73,7 +73,7 @@ async function checkAgainst(responses: Readonly<Record<Service, ErrorResponse>>)
     tables: { jobs: 'my-jobs', messages: 'my-messages' },
     bucket: 'my-results',
     targets: {
-      'job-count': `${server.url}/000000000000/my-commands.fifo`,
+      'job-count': `${server.url}/000000000000/my-jobs.fifo`,
       events: 'arn:aws:sns:eu-central-1:000000000000:my-events.fifo',
       bus: 'arn:aws:events:eu-central-1:000000000000:event-bus/mine',
     },
