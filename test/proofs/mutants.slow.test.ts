@@ -7,6 +7,7 @@
 import { resolve } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { readCompilerOptions } from '../support/compiler-options.ts';
 import { allMutants } from './all-mutants.ts';
 import { applyEdits } from './mutant-edits.ts';
 
@@ -20,8 +21,7 @@ function findUnknownNames(mutants: typeof allMutants): readonly string[] {
     for (const [file, source] of applyEdits(edits))
       copies.set(resolve(file.replace(/\.ts$/, `.mutant-${copies.size}.ts`)), { name, source });
 
-  const { config } = ts.readConfigFile('tsconfig.json', ts.sys.readFile);
-  const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, resolve('.'));
+  const options = readCompilerOptions();
   const host = ts.createCompilerHost(options);
   host.readFile = (path) => copies.get(resolve(path))?.source ?? ts.sys.readFile(path);
   const program = ts.createProgram([...copies.keys()], options, host);

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { readCompilerOptions } from '../../support/compiler-options.ts';
 import { listFiles, pages } from './pages.ts';
 
 /** A TypeScript example from a page or a docstring. */
@@ -77,11 +78,7 @@ const choosePath = ({ code }: Snippet, i: number): string => {
 /** Type-checks all snippets in one run of the compiler, and returns the errors. */
 function typeCheck(snippets: readonly Snippet[]): readonly string[] {
   const files = new Map(snippets.map((snippet, i) => [choosePath(snippet, i), snippet] as const));
-  const { options } = ts.parseJsonConfigFileContent(
-    ts.readConfigFile('tsconfig.json', ts.sys.readFile).config,
-    ts.sys,
-    '.',
-  );
+  const options = readCompilerOptions();
   const relaxed = { ...options, noUnusedLocals: false, noUnusedParameters: false };
   const host = ts.createCompilerHost(relaxed);
   const { readFile, fileExists, directoryExists } = host;

@@ -1,4 +1,5 @@
 import ts from 'typescript';
+import { readCompilerOptions } from '../../support/compiler-options.ts';
 
 /** The place of a condition in the source code. */
 export interface ConditionSite {
@@ -11,8 +12,7 @@ export interface ConditionSite {
 
 /** Finds the conditions in the array literals of these files. A spread of several conditions counts as one. */
 export function findConditions(files: readonly string[]): readonly ConditionSite[] {
-  const { config } = ts.readConfigFile('tsconfig.json', ts.sys.readFile);
-  const { options } = ts.parseJsonConfigFileContent(config, ts.sys, '.');
+  const options = readCompilerOptions();
   const program = ts.createProgram(files, options);
   const checker = program.getTypeChecker();
   return files.flatMap((file) => {
