@@ -5,7 +5,7 @@ import ts from 'typescript';
 import { expect, it, onTestFinished } from 'vitest';
 
 const preamble = `
-import { type Candidate, days, declareJob, defineConfig, defineJob, defineQueue, type JobClient, type Schema } from 'lanekeeper';
+import { type Candidate, days, declareJob, defineConfig, defineJob, defineQueue, defineTable, type JobClient, type Schema } from 'lanekeeper';
 import type { Postgres } from 'lanekeeper/postgres';
 interface QueryResult { command: string; rowCount: number | null; oid: number }
 declare const postgres: Postgres<{ update(): Promise<QueryResult> }>;
@@ -14,7 +14,9 @@ declare const file: Candidate;
 declare const input: Schema<{ id: string }, { id: string }>;
 declare const output: Schema<{ pages: number }, { pages: number }>;
 const payout = defineJob({ name: 'payout', input, notifications: { confirmation: input }, async run() {} });
-const render = declareJob({ name: 'render', input, output });`;
+const render = declareJob({ name: 'render', input, output });
+const vehicles = defineTable({ name: 'vehicles', item: input, partitionKey: 'id' });
+declare const body: { id: string; deviceToken: string };`;
 
 const inRun = (code: string) => `defineJob({ name: 'a', input, async run(job) { ${code} } });`;
 
@@ -49,6 +51,10 @@ const mistakes = [
   [
     `defineJob({ name: 'a', input, uses: [postgres], async run(job) { await postgres.step(job, 'a', (tx) => tx.update()); } });`,
     'return its rows or nothing',
+  ],
+  [
+    `defineJob({ name: 'a', input, uses: [vehicles], run: (job) => job.commit('a', [{ put: vehicles, item: body }]) });`,
+    'deviceToken is not in the schema of table vehicles: leave it out, or add it to the schema if it is meant to be stored',
   ],
 ] as const;
 
