@@ -182,6 +182,28 @@ describe('a loop that computes and awaits only its progress notes', () => {
     expect(writes).toBe(2);
   });
 
+  it('saves the next note after 10 seconds, however long another job has delayed the last one', async () => {
+    const { backend, compute } = createBusyBackend();
+    const commit = backend.store.commit.bind(backend.store);
+    const seen: unknown[] = [];
+
+    await runAndReadNote(backend, async (job) => {
+      backend.store.commit = (writes) => {
+        compute(seconds(8)); // The other job computes while this one waits for its write.
+        return commit(writes);
+      };
+      await job.progress(0);
+      backend.store.commit = commit;
+      for (const secondsOfWork of [3.5, 7, 10.5]) {
+        compute(seconds(3.5));
+        await job.progress(secondsOfWork);
+        seen.push(backend.job('count', 'A1')['progress']);
+      }
+    });
+
+    expect(seen).toEqual([0, 0, 10.5]);
+  });
+
   it('hears of a cancel with the next note that is saved', async () => {
     const { backend, compute } = createBusyBackend();
     let reason: unknown;
