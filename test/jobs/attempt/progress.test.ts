@@ -111,6 +111,32 @@ describe('progress notes', () => {
     expect(backend.clock.next()).toBeUndefined();
   });
 
+  it('do not pile up while a slow write is under way', async () => {
+    const backend = createTestBackend();
+    const commit = backend.store.commit.bind(backend.store);
+    const saved: unknown[] = [];
+
+    await runAndReadNote(backend, async (job) => {
+      await job.progress('start');
+      await backend.clock.sleep(seconds(2));
+      backend.store.commit = async (writes) => {
+        await backend.clock.sleep(seconds(4));
+        const result = await commit(writes);
+        saved.push(backend.job('count', 'A1')['progress']);
+        return result;
+      };
+      // A callback, such as that of an upload, reports its progress without waiting.
+      for (const n of [1, 2, 3, 4]) {
+        void job.progress(n);
+        await backend.clock.sleep(seconds(0.5));
+      }
+      await backend.clock.sleep(seconds(16));
+      backend.store.commit = commit;
+    });
+
+    expect(saved).toEqual([1, 4]);
+  });
+
   it('wait for a read of the row that is under way', async () => {
     const backend = createTestBackend();
     const read = backend.store.read.bind(backend.store);
@@ -154,7 +180,9 @@ describe('a loop that computes and awaits only its progress notes', () => {
         await job.progress(n);
         seen.push(backend.job('count', 'A1')['progress']);
       }
-      await backend.clock.sleep(seconds(0.1));
+      // `clock.sleep` doesn't count the time spent computing, so it would end before the overdue timers fire.
+      const shortlyAfterLoop = addDuration(backend.clock.now(), seconds(0.1));
+      await new Promise<void>((resolve) => void backend.clock.alarm(shortlyAfterLoop, resolve));
     });
 
     expect(seen).toEqual([1, 1, 3, 3, 5, 5]);
