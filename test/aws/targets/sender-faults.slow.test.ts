@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { explainImportError } from '../../../lib/aws/clients.ts';
@@ -405,5 +406,28 @@ describe('importing an optional package', () => {
     const own = new Error('broken inside');
 
     expect(() => explainImportError(own, ['own'])).toThrow(own);
+  });
+
+  it.each([
+    ['@aws-sdk/client-sns', targets.topic],
+    ['@aws-sdk/client-eventbridge', targets.bus],
+  ])('shows the error of a broken %s, instead of advising to install it', (name, address) => {
+    // This runs in its own process, because the other tests need the real package.
+    const program = `
+      import { registerHooks } from 'node:module';
+      import { onAws } from 'lanekeeper/aws';
+      const broken = { url: 'data:text/javascript,throw new Error("broken inside")', shortCircuit: true };
+      registerHooks({ resolve: (name, context, next) => (name === '${name}' ? broken : next(name, context)) });
+      await onAws({ targets: { events: '${address}' } })
+        .sender.send('events', [${JSON.stringify(createMessage('A'))}])
+        .catch((error) => console.log(error.message));`;
+
+    const output = execFileSync(
+      process.execPath,
+      ['--conditions=lanekeeper-source', '--input-type=module', '--eval', program],
+      { encoding: 'utf8' },
+    );
+
+    expect(output).toBe('broken inside\n');
   });
 });
