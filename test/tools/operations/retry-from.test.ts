@@ -5,7 +5,7 @@ import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
-import { payout, startProject, toWords } from './project.ts';
+import { payout, startProject, toWords, transfer } from './project.ts';
 
 const order = defineJob({
   name: 'order',
@@ -90,6 +90,30 @@ describe('a job that would only replay its error', () => {
     await expect(retrying).rejects.toMatchObject({ code: 'job-ended' });
     await expect(local.jobs.cancel(order, 'refunded')).rejects.toMatchObject({ code: 'job-ended' });
   });
+});
+
+it('offers to retry a cancelled child from a step before it offers a plain retry', async () => {
+  const payroll = defineJob({
+    name: 'payroll',
+    input: v.null(),
+    uses: [payout],
+    async run(job) {
+      const input = { seller: 'ada', plan: 'sleep', iban: 'DE1' } as const;
+      await job.call('pay', payout, { key: 'a', input });
+    },
+  });
+  const { local, settle, read } = startProject({ jobs: [payroll, payout, transfer] });
+  await local.jobs.submit(payroll, { key: 'may', input: null });
+  await settle();
+  await local.jobs.cancel(payout, 'a');
+  await settle();
+
+  const { offers } = await read('a');
+
+  expect(offers).toMatchObject([
+    { kind: 'retry-from', force: true },
+    { kind: 'retry', force: true },
+  ]);
 });
 
 it('erases a failed job that blocks its group only after its cancel', async () => {
