@@ -38,6 +38,25 @@ describe('the project that lanekeeper init writes, on the oldest Node that it al
     expect(await project.run('npm', 'test')).toContain('Tests  1 passed (1)');
   });
 
+  it('prints no log while its test passes', async () => {
+    expect(await project.shell('npm test')).not.toMatch(/^std(out|err) \||job-succeeded/m);
+  });
+
+  it.each([
+    ['handler', 'functions/orders.ts', 'await jobs.submit('],
+    ['job', 'functions/receipt.ts', 'const text ='],
+  ])('prints the error and its line if the %s has a bug', async (_, path, statement) => {
+    const code = project.readFile(path);
+    onTestFinished(() => void project.writeFile(path, code));
+    project.writeFile(path, code.replace(statement, "JSON.parse('null').cents; $&"));
+    const line = code.split('\n').findIndex((text) => text.includes(statement)) + 1;
+
+    const testing = project.shell('npm test');
+
+    await expect(testing).rejects.toThrow("Cannot read properties of null (reading 'cents')");
+    await expect(testing).rejects.toThrow(`${path}:${line}:`);
+  });
+
   it("installs and passes its test in a colleague's copy", async () => {
     using colleague = new TempProject();
     const filter = (path: string) => !path.endsWith('node_modules');

@@ -1,4 +1,5 @@
 import { startLocal } from 'lanekeeper/local';
+import { logObserver } from 'lanekeeper/telemetry';
 import { expect, it } from 'vitest';
 import wrap from '../functions/middleware.ts';
 import { orders } from '../functions/orders.ts';
@@ -6,7 +7,8 @@ import { receipt } from '../functions/receipt.ts';
 import config from '../lanekeeper.config.ts';
 
 it("writes a customer's receipts in order, although a worker crashes", async () => {
-  await using local = await startLocal({ ...config, wrap });
+  // The observer logs the errors of your handlers and jobs. `npm test` prints that log only if the test fails.
+  await using local = await startLocal({ ...config, wrap, observe: logObserver(console) });
   local.faults.crash({ at: 'complete', when: 'before' });
 
   await local.queue(orders).send({ id: 'o-1', customerId: 'c-1', cents: 500 }, { group: 'c-1' });
