@@ -6,6 +6,7 @@ import { transformSync } from 'esbuild';
 import * as vitest from 'vitest';
 import * as zod from 'zod';
 import { exponentialBackoff } from '../../../lib/aws/sqs/exponential-backoff.ts';
+import * as telemetry from '../../../lib/core/telemetry/index.ts';
 import * as lanekeeper from '../../../lib/index.ts';
 import * as local from '../../../lib/local/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
@@ -45,6 +46,7 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
       onAws: () => options.backend,
     },
     'lanekeeper/local': local,
+    'lanekeeper/telemetry': telemetry,
     'node:crypto': crypto,
     'node:util': util,
     vitest,

@@ -1,5 +1,8 @@
 import { readFileSync } from 'node:fs';
+import { defineJob, defineQueue, permanent, seconds } from 'lanekeeper';
+import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
 import { type Edit, examples, loadExample } from './examples.ts';
 import { pages } from './pages.ts';
 
@@ -26,6 +29,35 @@ describe.each(['invoice.test.ts', 'queues.test.ts', 'shipments.test.ts', 'crash.
     loadExample(name);
   },
 );
+
+describe('the telemetry that "Test it" recommends', () => {
+  it.each([
+    ['does not match the schema', 'five'],
+    ['fails permanently', 5],
+  ])('reports a message that %s only as a dead letter', async (_, body) => {
+    const handle = () => Promise.reject(permanent('refused', 'the bank has refused it'));
+    const payments = defineQueue({ name: 'payments', schema: z.number(), handle });
+    await using local = await startLocal({ queues: [payments] });
+
+    await local.queue(payments).send(body as number, { group: 'ada' });
+    await local.runUntilIdle();
+
+    expect(local.telemetry('message-failed')).toEqual([]);
+    expect(local.telemetry('message-dead-lettered')).toHaveLength(1);
+  });
+
+  it('reports a job that waits for a retry only as a failed attempt', async () => {
+    const run = () => Promise.reject(new TypeError('a bug'));
+    const report = defineJob({ name: 'report', input: z.null(), run });
+    await using local = await startLocal({ jobs: [report] });
+
+    await local.jobs.submit(report, { key: 'a', input: null });
+    await local.clock.advance(seconds(5));
+
+    expect(local.telemetry('job-failed')).toEqual([]);
+    expect(local.telemetry('attempt-failed')).toHaveLength(1);
+  });
+});
 
 describe('a test of a queue in "Test it"', () => {
   /** Runs the test whose title has this word, after an edit of it or of its queue. */
