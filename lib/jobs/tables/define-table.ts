@@ -72,6 +72,10 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * The schema of a row, with its keys. Its input is the type of what you write, and reads return its output. A set of
    * DynamoDB is a `Set`, and a binary value is a `Uint8Array`.
    *
+   * The compiler refuses a write whose `item` or `set` has a field that the schema's input doesn't list. It can't see
+   * nested fields, the fields of a generic type, or those that a narrower type hides, and such fields are stored. Don't
+   * use `z.strictObject` to catch them, because an `update` can still store one, and every read of that row then fails.
+   *
    * A `put` stores its whole item, and the defaults of texts, numbers and booleans. To find those, it runs the schema
    * a few times for each attribute that the schema adds, so your checks and transforms also get invented values. It
    * can miss these defaults, so pass their values in the item:
@@ -82,12 +86,14 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    *
    * If the schema transforms the row:
    *
-   * - An attribute that it only computes isn't stored. So pass a `ttl` or an index's key in the item.
+   * - An attribute that the schema only computes isn't stored. To store one, such as `ttl` or an index's key, list it in
+   *   the schema's input, and pass its value in the item.
    * - A fallback such as `a ?? b` counts as a default, and is stored. So may a computed attribute whose name the
    *   schema's input has too.
    * - To keep a decrypted value out of the table, give it a name that the schema's input doesn't have, and set it last,
-   *   as in `{ ...row, iban }`. If you `put` a row that you have read, take that value out first. A step that returns
-   *   the row saves that value with the job, so read and use it within one step, and don't return it.
+   *   as in `{ ...row, iban }`. If you `put` a row that you have read, take that value out first. Never add it to the
+   *   schema's input to satisfy the compiler, because the `put` would then store it. A step that returns the row saves
+   *   that value with the job, so read and use it within one step, and don't return it.
    * - An `update` sees the stored row, before any migration. An `add` is lost if the migration overwrites its
    *   attribute, so first `put` such a row in the new format.
    */

@@ -191,11 +191,82 @@ it("a query returns a year's last three months, newest first", async () => {
   expect(rows).toMatchObject([{ month: '2026-04' }, { month: '2026-03' }, { month: '2026-02' }]);
 });
 
+describe('a field that the schema does not list', () => {
+  const Vehicle = Key.extend({ plate: z.string() });
+  type Vehicle = z.input<typeof Vehicle>;
+  const vehicles = defineTable({ name: 'vehicles', item: Vehicle, partitionKey: 'id' });
+  const body = { ...key, plate: 'B-1', deviceToken: 'secret' };
+  const narrowed: Vehicle = body;
+
+  it("is stored if the value's type was narrowed first", async () => {
+    await using local = await startWith(vehicles);
+
+    await local.tables.commit([{ put: vehicles, item: narrowed }]);
+
+    expect(local.row('vehicles', key)).toEqual(body);
+  });
+
+  it('is stored by a generic helper', async () => {
+    await using local = await startWith(vehicles);
+    const save = <Row extends Vehicle>(item: Row) => local.tables.commit([{ put: vehicles, item }]);
+
+    await save(body);
+
+    expect(local.row('vehicles', key)).toEqual(body);
+  });
+
+  it('is stored if it is nested', async () => {
+    const item = Key.extend({ vehicle: Vehicle });
+    const owners = defineTable({ name: 'owners', item, partitionKey: 'id' });
+    await using local = await startWith(owners);
+
+    await local.tables.commit([{ put: owners, item: { ...key, vehicle: body } }]);
+
+    expect(local.row('owners', key)).toEqual({ ...key, vehicle: body });
+  });
+
+  it('makes a row unreadable if an update stores it despite a strict schema', async () => {
+    const item = z.strictObject(Vehicle.shape);
+    const strict = defineTable({ name: 'strict', item, partitionKey: 'id' });
+    await using local = await startWith(strict);
+    await local.tables.commit([{ put: strict, item: { ...key, plate: 'A-1' } }]);
+    const { id, ...changes } = narrowed;
+
+    await local.tables.commit([{ update: strict, key: { id }, set: changes }]);
+
+    expect(local.row('strict', key)).toEqual(body);
+    await expect(local.tables.get(strict, key)).rejects.toMatchObject({ code: 'item-invalid' });
+  });
+});
+
+it("a computed ttl that the schema's input lists is stored only if the item has it", async () => {
+  const item = Key.extend({ ttl: z.int().optional() }).transform((row) => ({ ...row, ttl: 4e9 }));
+  const rentals = defineTable({ name: 'rentals', item, partitionKey: 'id' });
+  await using local = await startWith(rentals);
+
+  await local.tables.commit([{ put: rentals, item: key }]);
+  expect(local.row('rentals', key)).toEqual(key);
+
+  await local.tables.commit([{ put: rentals, item: item.parse(key) }]);
+  expect(local.row('rentals', key)).toEqual({ ...key, ttl: 4e9 });
+});
+
 it.each<[string, Edit[], object]>([
   ['a renamed payee keeps her account encrypted', [], {}],
   [
-    'against the advice: a put of the whole payee reveals it',
-    [['iban, ...', '...']],
+    'against the advice: a put of the whole payee reveals it if the schema lists the iban',
+    [
+      ['sealed: z.string()', '$&, iban: z.string().optional()'],
+      ['iban, ...', '...'],
+    ],
+    { iban: 'DE89' },
+  ],
+  [
+    'against the advice: a put of the whole payee reveals it if the schema is loose',
+    [
+      ['.object(', '.looseObject('],
+      ['iban, ...', '...'],
+    ],
     { iban: 'DE89' },
   ],
   [
