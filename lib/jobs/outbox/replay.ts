@@ -100,6 +100,26 @@ export async function replayEvents(
   filter: ReplayFilter,
   settings: ReplaySettings = {},
 ): Promise<ReplayReport> {
+  const replay = await prepareReplay(backend, filter, settings);
+  return settings.dryRun ? replay.preview : replay.send();
+}
+
+/** A replay whose events have been selected, but not sent yet. */
+interface PreparedReplay {
+  /** The report of a dry run. */
+  readonly preview: ReplayReport;
+  /** When the oldest selected event happened, if any was selected. */
+  readonly firstEventTime: Instant | undefined;
+  /** Publishes the selected events, and none that was added since. Call it only once. */
+  send(): Promise<ReplayReport>;
+}
+
+/** Does the first half of {@link replayEvents}, so that the command line can ask the operator before the second. */
+export async function prepareReplay(
+  backend: Backend,
+  filter: ReplayFilter,
+  settings: ReplaySettings,
+): Promise<PreparedReplay> {
   checkSettingNames('the filter of replayEvents', filter, {
     job: true,
     group: true,
@@ -122,11 +142,13 @@ export async function replayEvents(
   const replay = createReplay(backend, settings);
   const { counts, unsent, incomplete } = replay;
   const events = await findEvents(replay, filter, { since, until });
-  if (!settings.dryRun) await sendEvents(replay, events);
-
-  if (counts.sent > 0)
-    replay.observe({ kind: 'events-replayed', at: replay.clock.now(), count: counts.sent });
-  return { ...counts, unsent, incomplete };
+  async function send(): Promise<ReplayReport> {
+    await sendEvents(replay, events);
+    if (counts.sent > 0)
+      replay.observe({ kind: 'events-replayed', at: replay.clock.now(), count: counts.sent });
+    return { ...counts, unsent, incomplete };
+  }
+  return { preview: { ...counts, unsent: [], incomplete }, firstEventTime: events[0]?.time, send };
 }
 
 function findInvalidArgument(
