@@ -5,7 +5,7 @@ import { tryCommit } from '../../core/ports/commit.ts';
 import { tables } from '../../core/resources/resources.ts';
 import { type ChangeResult, changeJob } from '../client/operator-actions.ts';
 import { createEngine } from '../engine/create-engine.ts';
-import { type Engine, tryWrites } from '../engine/engine.ts';
+import { type Engine, type JobCheck, tryWrites } from '../engine/engine.ts';
 import { historyKey } from '../engine/history.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { readJobOrThrow } from '../engine/malformed-rows.ts';
@@ -33,14 +33,16 @@ export type EraseResult =
  *
  * If a request fails or the process crashes in between, erasing the job again deletes the rest.
  *
+ * @param check - gets the job before its first change, and can refuse the erasure by throwing
  * @throws Failure `job-unfinished` if the job must be cancelled first, and the other errors of {@link changeJob}
  */
 export async function eraseJob(
   backend: Backend,
   id: JobId,
   { reason }: { readonly reason: string },
+  check?: JobCheck,
 ): Promise<EraseResult> {
-  const { kind } = await eraseRow(createEngine(backend), id, reason);
+  const { kind } = await eraseRow(createEngine(backend), id, reason, check);
   // The row says which objects are deleted, so it must be checked: it could have the id of another job.
   const job = await readJobOrThrow(backend.store, id);
   // A row that isn't erased now belongs to a new job, which got the key after the old one's retention.
@@ -57,20 +59,35 @@ export async function eraseJob(
   return { kind: kind === 'changed' ? kind : 'already', objects, left, rows };
 }
 
-async function eraseRow(engine: Engine, id: JobId, reason: string): Promise<ChangeResult> {
-  const erase = () => changeJob(engine, id, { kind: 'erase', reason });
-  const { kind, job } = await erase();
+/** Whether a job has objects in S3, or rows in the table `messages`, that {@link eraseJob} would delete. */
+export async function hasDataOutsideRow({ bucket, store }: Backend, job: JobRow): Promise<boolean> {
+  for (const prefix of listObjectPrefixes(job))
+    for await (const _key of bucket.list(prefix)) return true;
+  for await (const _row of store.query(tables.messages, { pk: historyKey(job.id) })) return true;
+  return false;
+}
+
+const listObjectPrefixes = (job: JobRow) => [inputPrefix(job), getIncarnationPrefix(job)];
+
+async function eraseRow(
+  engine: Engine,
+  id: JobId,
+  reason: string,
+  check: JobCheck | undefined,
+): Promise<ChangeResult> {
+  const action = { kind: 'erase', reason } as const;
+  const { kind, job } = await changeJob(engine, id, action, check);
   if (job === undefined || job.erasedAt !== undefined) return { kind, job };
   // The job kept notifications, so it was only cancelled. It can be erased once that event is published.
   const { published } = await publishEvents(engine, job);
   if (published === job.lastEvent)
     await tryWrites(engine, [buildUpdate(job, { published }, unchangedConditions(job))]);
-  return erase();
+  return changeJob(engine, id, action);
 }
 
 async function deleteObjects(bucket: Bucket, job: JobRow) {
   const counts = { objects: 0, left: 0 };
-  for (const prefix of [inputPrefix(job), getIncarnationPrefix(job)])
+  for (const prefix of listObjectPrefixes(job))
     for await (const key of bucket.list(prefix)) {
       const isDeleted = await deleteIfAllowed(bucket, key);
       counts[isDeleted ? 'objects' : 'left'] += 1;
