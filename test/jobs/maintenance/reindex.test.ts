@@ -71,7 +71,13 @@ describe('reindex after a change of the retention', () => {
 
     const ttl = Number(before['ttl']) + (count - 10) * 86_400;
     expect(local.row('jobs', keyOf('note', 'a'))).toEqual({ ...before, ttl });
-    expect(report).toEqual({ jobs: 1, updatedJobs: 1, repairedGroupsAndLimits: 0, problems: [] });
+    expect(report).toEqual({
+      jobs: 1,
+      updatedJobs: 1,
+      expiredJobs: 0,
+      repairedGroupsAndLimits: 0,
+      problems: [],
+    });
   });
 
   it('keeps a job for good if the retention was removed', async () => {
@@ -113,7 +119,13 @@ describe('reindex after a restore', () => {
 
     const report = await reindexJobs(local.backend);
 
-    expect(report).toEqual({ jobs: 3, updatedJobs: 0, repairedGroupsAndLimits: 0, problems: [] });
+    expect(report).toEqual({
+      jobs: 3,
+      updatedJobs: 0,
+      expiredJobs: 0,
+      repairedGroupsAndLimits: 0,
+      problems: [],
+    });
     expect(await scan(local)).toEqual(before);
   });
 
@@ -237,7 +249,13 @@ describe('reindex after a restore', () => {
 
     const report = await reindexJobs(local.backend, { dryRun: true });
 
-    expect(report).toEqual({ jobs: 2, updatedJobs: 0, repairedGroupsAndLimits: 1, problems: [] });
+    expect(report).toEqual({
+      jobs: 2,
+      updatedJobs: 0,
+      expiredJobs: 0,
+      repairedGroupsAndLimits: 1,
+      problems: [],
+    });
     expect(await scan(local)).toEqual(before);
   });
 });
