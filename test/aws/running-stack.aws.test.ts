@@ -4,7 +4,7 @@ import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
 import { readOverview } from '../../lib/tools/operations/overview.ts';
 import { formatText } from '../../lib/tools/operations/text.ts';
-import { runCli } from '../support/cli.ts';
+import { runCli, withoutPreview } from '../support/cli.ts';
 import { startRunningStack } from './support/running-stack.ts';
 
 const greet = defineJob({
@@ -35,8 +35,8 @@ it('shows the dead letter of a standard queue in the overview and in "status", a
     .toMatchObject({ status: 'succeeded' });
   await expect.poll(readAlerts, patience).toEqual(['The queue mails has 1 dead letter']);
   const list = await runCli(['status'], { env });
-  const redrive = await runCli(['dead-letters', 'redrive', 'mails'], { env });
+  const redrive = await runCli(['dead-letters', 'redrive', 'mails', '--yes'], { env });
 
   expect(list).toMatchObject({ code: 1, stdout: expect.stringMatching(/\nmails +\d +0 +1\n/) });
-  expect(redrive.stderr).toBe('sent back 1 dead letter\n');
+  expect(withoutPreview(redrive.stderr)).toBe('sent back 1 dead letter\n');
 });

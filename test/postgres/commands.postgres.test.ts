@@ -2,11 +2,12 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { Pool } from 'pg';
 import * as v from 'valibot';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { minutes } from '../../lib/index.ts';
 import { Drain } from '../../lib/postgres/drain.ts';
 import { createPostgres, fromPg, postgresSchema } from '../../lib/postgres/index.ts';
+import type { Shell } from '../../lib/tools/cli/command.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../../lib/tools/doctor/check-database.ts';
 import { parseJsonLines, runCli, splitLines } from '../support/cli.ts';
 import { createDatabase } from './support/database.ts';
@@ -62,7 +63,7 @@ describe('the commands for PostgreSQL', () => {
     const backlog = await run('list');
     const [id = ''] = /\S{36}/.exec(backlog.stdout) ?? [];
     const rehearsal = await run('drop', id, '--dry-run', '--json');
-    const drop = await run('drop', id);
+    const drop = await run('drop', id, '--yes');
     await outbox.relay();
 
     expect(splitLines(backlog.stdout)).toEqual([
@@ -75,7 +76,7 @@ describe('the commands for PostgreSQL', () => {
     ]);
     expect(drop.stdout).toMatch(/^dropped .* the group ada from .*:\n"poison"\n$/);
     expect(outbox.arrived).toEqual(['other', ...later]);
-    expect(await run('drop', id)).toMatchObject({
+    expect(await run('drop', id, '--yes')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('row-unknown'),
     });
@@ -108,6 +109,102 @@ describe('the commands for PostgreSQL', () => {
       })),
     );
     expect(JSON.stringify(results)).not.toContain('secret');
+  });
+});
+
+describe('outbox drop --postgres', () => {
+  const body = '"iban-FR1"';
+
+  /** The outbox has two rows in one group, and `drop` names the first. */
+  async function start() {
+    const shop = await createShop();
+    await openOutbox(shop.pool).send('ada', ['iban-FR1', 'iban-DE2']);
+    const readRows = async () =>
+      (await shop.pool.query('select id, body from lanekeeper.outbox order by position')).rows;
+    const rows = await readRows();
+    const id: string = rows[0].id;
+    return {
+      id,
+      rows,
+      readRows,
+      preview: [
+        `row ${id} in the database "${shop.name}":`,
+        "- This permanently deletes a message from the outbox table, so orders doesn't receive it.",
+        '- The later messages of the group ada are then sent without it.',
+        '- The command prints the body of the deleted message, because no other copy remains.',
+      ],
+      /** Runs as in a script, unless you pass `ask`. */
+      drop: (flags: readonly string[], ask?: Shell['ask']) =>
+        runCli(['outbox', 'drop', id, '--postgres', ...flags], {
+          cwd: shop.cwd,
+          env: { DATABASE_URL: shop.url },
+          ask,
+        }),
+    };
+  }
+
+  const answer = (text: string) => vi.fn(async (_question: string) => text);
+
+  it.each([[[]], [['--json']]])(
+    'shows a preview without the body in a script, and deletes nothing: %j',
+    async (flags) => {
+      const { drop, preview, rows, readRows } = await start();
+
+      const { code, stdout, stderr } = await drop(flags);
+
+      expect([code, stdout]).toEqual([1, '']);
+      expect(splitLines(stderr)).toEqual([
+        ...preview,
+        'Nothing has changed yet. To confirm, add --yes',
+      ]);
+      expect(stderr).not.toContain('FR1');
+      expect(await readRows()).toEqual(rows);
+    },
+  );
+
+  it.each(['n', ''])('deletes nothing after the answer "%s"', async (text) => {
+    const { drop, preview, rows, readRows } = await start();
+    const ask = answer(text);
+
+    const { code, stdout, stderr } = await drop([], ask);
+
+    expect(ask.mock.calls).toEqual([['Drop the message? [y/N] ']]);
+    expect([code, stdout]).toEqual([1, '']);
+    expect(splitLines(stderr)).toEqual([...preview, 'Nothing has changed.']);
+    expect(await readRows()).toEqual(rows);
+  });
+
+  it.each([
+    { way: 'after a yes', flags: [], reply: 'y', questions: 1 },
+    { way: 'with --yes', flags: ['--yes'], reply: 'n', questions: 0 },
+  ])(
+    'deletes the row $way, and prints only its result with --json',
+    async ({ flags, reply, questions }) => {
+      const { id, drop, preview, rows, readRows } = await start();
+      const ask = answer(reply);
+
+      const { code, stdout, stderr } = await drop([...flags, '--json'], ask);
+
+      expect(ask).toHaveBeenCalledTimes(questions);
+      expect([code, parseJsonLines(stdout)]).toEqual([
+        0,
+        [{ id, name: 'orders', group: 'ada', body, dryRun: false }],
+      ]);
+      expect(splitLines(stderr)).toEqual(preview);
+      expect(await readRows()).toEqual([rows[1]]);
+    },
+  );
+
+  it('neither asks nor deletes in a dry run', async () => {
+    const { id, drop, rows, readRows } = await start();
+    const ask = answer('y');
+
+    const { code, stdout, stderr } = await drop(['--dry-run'], ask);
+
+    expect(ask).not.toHaveBeenCalled();
+    expect([code, stderr]).toEqual([0, '']);
+    expect(splitLines(stdout)).toEqual([expect.stringMatching(`^would drop ${id} `), body]);
+    expect(await readRows()).toEqual(rows);
   });
 });
 

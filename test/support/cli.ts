@@ -123,6 +123,9 @@ export function deploymentEnv(settings: Pick<AwsSettings, 'tables' | 'bucket' | 
 
 export const withoutProgress = (stderr: string): string => stderr.replaceAll(/^\.\.\. .*\n/gm, '');
 
+/** Removes the heading and the facts that a risky command prints before it acts. */
+export const withoutPreview = (stderr: string): string => stderr.replace(/^.+:\n(- .+\n)+/, '');
+
 export const splitLines = (text: string): string[] => text.trimEnd().split('\n');
 
 export const parseJsonLines = (text: string): unknown[] =>

@@ -100,7 +100,7 @@ describe("a container's bundle with wrap and the manifest's variables", () => {
     const { stdout } = await cli('dead-letters list orders --json');
     expect(parseJsonLines(stdout)).toHaveLength(1);
     expect(stdout).toContain('timeout');
-    expect(await cli('dead-letters redrive orders')).toMatchObject({ code: 0 });
+    expect(await cli('dead-letters redrive orders --yes')).toMatchObject({ code: 0 });
 
     const healthy = start();
     await waitUntil(async () => (await countMessages(queue)) === 0);

@@ -33,7 +33,7 @@ Jobs:
 Groups of jobs or messages:
   groups show           Say what a group waits for
   groups retry          Retry the job or message that blocks a group
-  groups skip           Give up on that job or message, so that the group continues
+  groups skip           Give up on the job or message that blocks a group
 
 Queues:
   queues send           Send a message
@@ -46,9 +46,9 @@ Dead letters:
   dead-letters purge    Delete dead letters permanently
 
 Events, and the outbox in PostgreSQL:
-  outbox list           List what could not be sent, and why
-  outbox retry          Send those events again now
-  outbox drop           Give up on an event or a row
+  outbox list           List the events that could not be published, and why
+  outbox retry          Try now to publish the events that are waiting
+  outbox drop           Give up on an event that could not be published
   outbox replay         Publish old events again, in order
 
 After a restore:
@@ -137,8 +137,10 @@ export async function runCommand(argv: readonly string[], rawShell: Host): Promi
 
 /** Keys, reasons and bodies come from outside, and their control characters could erase or forge lines. */
 function escapeOutput(shell: Host): Host {
+  const { ask } = shell;
   return {
     ...shell,
+    ask: ask && ((question) => ask(escapeControlCharacters(question))),
     print: (line) => shell.print(escapeControlCharacters(line)),
     log: (line) => shell.log(escapeControlCharacters(line)),
   };

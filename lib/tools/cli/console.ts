@@ -27,9 +27,13 @@ type ConsoleOptions = OptionValues<typeof consoleOptions>;
 
 export const consoleCommand = defineCommand({
   options: consoleOptions,
-  notes: `It shows the first of these: the stack of --stack, the deployment in the LANEKEEPER_* variables, or the
+  notes: `The page shows the deployment that you name with --stack. Without that option,
+it shows the deployment in the LANEKEEPER_* environment variables, or else the
 "lanekeeper dev" that runs in this folder.
-For a deployment, it uses your schemas and your postgres only with --config.`,
+
+For a deployment, the page is read-only unless you pass --write. Also pass
+--config if you want to submit jobs, send notifications, correct inputs, or see
+the outbox in PostgreSQL, because those need your schemas or your connection.`,
   async run(shell, options) {
     const devUrl = await findDevConsole(shell, options);
     if (devUrl !== undefined) return showDevConsole(shell, devUrl, options);

@@ -36,6 +36,8 @@ process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (pr
     print: (line) => writeLine(stdout, line),
     log: (line) => writeLine(stderr, line),
     progress,
+    // Some terminals report a width of 0.
+    columns: stdout.columns || undefined,
     ask: stdin.isTTY && stderr.isTTY ? (text) => progress.pauseFor(() => ask(text)) : undefined,
     waitForInterrupt,
   });
@@ -47,9 +49,13 @@ stdout.write('', () => stderr.write('', () => process.exit()));
 /** Ctrl-C and Ctrl-D give an empty answer. */
 async function ask(question: string): Promise<string> {
   const terminal = createInterface({ input: stdin, output: stderr });
-  return new Promise<string>((resolve) => {
-    terminal.once('close', () => resolve('')).question(question, resolve);
-  }).finally(() => terminal.close());
+  const answer = await new Promise<string | undefined>((resolve) => {
+    terminal.once('close', resolve).question(question, resolve);
+  });
+  terminal.close();
+  // Without the Enter key, the cursor is still behind the question.
+  if (answer === undefined) stderr.write('\n');
+  return answer ?? '';
 }
 
 /** Resolves at the first SIGINT or SIGTERM. A second one exits immediately, which also kills all worker processes. */

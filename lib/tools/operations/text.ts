@@ -59,6 +59,11 @@ export function linkJob(job: Pick<JobState, 'id' | 'key'>): TextPart {
 
 export const time = (instant: Instant): TextPart => ({ kind: 'time', time: instant });
 
+/** Leaves out the sentences whose condition was false. */
+export function listPresent(...sentences: readonly (Text | undefined | false)[]): readonly Text[] {
+  return sentences.filter((sentence) => typeof sentence === 'object');
+}
+
 /** Joins sentences with spaces, and leaves out the missing ones. */
 export function joinSentences(...sentences: readonly (Text | undefined | false)[]): Text {
   const present = sentences.filter((sentence) => sentence && sentence.length > 0) as Text[];

@@ -186,15 +186,15 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     const checks = await record('doctor');
     const acts = await record(
       `jobs submit label of-cli --input {"order":"b","text":"${'x'.repeat(20_000)}"} ${config}`,
-      'jobs cancel label of-cli --force',
+      'jobs cancel label of-cli --force --yes',
       'queues send returns "b" --group b',
-      'dead-letters purge chores --all',
+      'dead-letters purge chores --all --yes',
       'queues pause returns',
     );
     const rare = await record(
-      'reindex',
-      'outbox replay chore of-api',
-      'jobs erase label of-api --reason asked',
+      'reindex --yes',
+      'outbox replay chore of-api --yes',
+      'jobs erase label of-api --reason asked --yes',
     );
 
     const refused = await findRefused([

@@ -27,9 +27,9 @@ export function startShop(jobs: readonly Job[], consumers: readonly Consumer[] =
     deployed.set(definition.name, definition);
   }
 
-  /** Runs a command, and returns its output or throws its error. */
+  /** Runs a command as a person who answers yes to its question, and returns its output or throws its error. */
   async function lanekeeper(line: string): Promise<string> {
-    const command = createCli(source)(line);
+    const command = createCli(source, async () => 'y')(line);
     // `dead-letters redrive` sleeps on the manual clock, and would never return. So we move that clock meanwhile.
     while (!(await Promise.race([command, setImmediate()])))
       await local.clock.advance(milliseconds(1));

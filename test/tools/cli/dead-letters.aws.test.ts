@@ -7,7 +7,7 @@ import {
   readQueueArn,
 } from '../../aws/support/queues.ts';
 import { createTestResources } from '../../aws/support/resources.ts';
-import { deploymentEnv, runCli, splitLines } from '../../support/cli.ts';
+import { deploymentEnv, runCli, splitLines, withoutPreview } from '../../support/cli.ts';
 
 const sqs = new SQSClient({});
 const { settings } = await createTestResources();
@@ -59,12 +59,12 @@ describe('a dead letter that SQS has moved from another queue', () => {
   it('is redriven only to its own queue', async () => {
     const { run, note, orders, cancellations } = await createMixedLetters();
 
-    const { stderr } = await run('redrive orders');
-    await run('redrive cancellations');
+    const { stderr } = await run('redrive orders --yes');
+    await run('redrive cancellations --yes');
 
     expect(await drainBodies(orders)).toEqual(['moved', 'sent']);
     expect(await drainBodies(cancellations)).toEqual(['cancellation']);
-    expect(splitLines(stderr)).toEqual([note, 'sent back 2 dead letters']);
+    expect(splitLines(withoutPreview(stderr))).toEqual([note, 'sent back 2 dead letters']);
   });
 
   it('is neither listed nor purged, not even by its id', async () => {
@@ -72,15 +72,15 @@ describe('a dead letter that SQS has moved from another queue', () => {
 
     const list = await run('list orders --json');
     const listById = await run(`list orders --id ${cancellationId}`);
-    const purgeById = await run(`purge orders --id ${cancellationId}`);
+    const purgeById = await run(`purge orders --id ${cancellationId} --yes`);
     const dryRun = await run('purge orders --all --dry-run');
-    const purge = await run('purge orders --all');
+    const purge = await run('purge orders --all --yes');
 
     expect(splitLines(list.stdout)).toHaveLength(2);
     expect(listById).toMatchObject({ code: 1, stderr: `${note}\n` });
-    expect(splitLines(purgeById.stderr)).toEqual([note, 'deleted 0 dead letters']);
+    expect(splitLines(withoutPreview(purgeById.stderr))).toEqual([note, 'deleted 0 dead letters']);
     expect(splitLines(dryRun.stderr)).toEqual([note, 'would delete 2 dead letters']);
-    expect(splitLines(purge.stderr)).toEqual([note, 'deleted 2 dead letters']);
+    expect(splitLines(withoutPreview(purge.stderr))).toEqual([note, 'deleted 2 dead letters']);
     expect(await drainBodies(dead)).toEqual(['cancellation']);
   });
 });
@@ -93,8 +93,8 @@ describe('lanekeeper dead-letters', () => {
       await send(dead, body, { lanekeeper: { DataType: 'String', StringValue } });
     }
 
-    await run('redrive orders');
-    await run('redrive cancellations');
+    await run('redrive orders --yes');
+    await run('redrive cancellations --yes');
 
     expect(await drainBodies(orders)).toEqual(['order']);
     expect(await drainBodies(cancellations)).toEqual(['cancellation']);
@@ -105,12 +105,12 @@ describe('lanekeeper dead-letters', () => {
     for (let n = 0; n < 14; n++) await send(dead, `${n}`);
 
     const dryRun = await run('purge orders --all --dry-run');
-    const purge = await run('purge orders --all');
+    const purge = await run('purge orders --all --yes');
 
     expect(splitLines(dryRun.stderr).at(-1)).toBe(
       'would delete 10 dead letters, and up to about 4 more that SQS did not show',
     );
-    expect(purge.stderr).toBe('deleted 14 dead letters\n');
+    expect(withoutPreview(purge.stderr)).toBe('deleted 14 dead letters\n');
   });
 
   it('fails to list an unknown id', async () => {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parseDeadLetterReason } from '../../../lib/batch/retries/dead-letter.ts';
 import { deadLetterAttribute } from '../../../lib/batch/sqs-messages.ts';
-import { splitLines } from '../../support/cli.ts';
+import { splitLines, withoutPreview } from '../../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 
 const queue = await createOrdersQueue();
@@ -37,30 +37,33 @@ describe('lanekeeper dead-letters', () => {
     queue.poisonBodies.clear();
 
     const dryRun = await deadLetters('redrive', 'orders', '--group', 'A', '--dry-run');
-    const redrive = await deadLetters('redrive', 'orders', '--group', 'A');
+    const redrive = await deadLetters('redrive', 'orders', '--group', 'A', '--yes');
     await queue.drain();
     const remaining = await deadLetters('list', 'orders', '--json');
 
     expect(splitLines(dryRun.stdout)).toHaveLength(3);
-    expect(dryRun.stderr).toBe('would send back 2 dead letters\n');
+    expect(splitLines(dryRun.stderr)).toEqual([
+      'A redriven message runs after the newer messages of its group, so it can overwrite their work with older data.',
+      'would send back 2 dead letters',
+    ]);
     expect(redrive.stdout).toMatch(/^(sent back message \S+ of group A\n){2}$/);
-    expect(redrive.stderr).toBe('sent back 2 dead letters\n');
+    expect(withoutPreview(redrive.stderr)).toBe('sent back 2 dead letters\n');
     expect(queue.processedBodies).toEqual(['A3', 'A1', 'A2']);
     expect(JSON.parse(remaining.stdout)).toMatchObject({ group: 'B' });
   });
 
   it('purges only with either a filter or --all, and nothing in a dry run', async () => {
-    const neither = await deadLetters('purge', 'orders');
-    const both = await deadLetters('purge', 'orders', '--all', '--group', 'B');
+    const neither = await deadLetters('purge', 'orders', '--yes');
+    const both = await deadLetters('purge', 'orders', '--all', '--group', 'B', '--yes');
     const dryRun = await deadLetters('purge', 'orders', '--all', '--dry-run');
-    const purge = await deadLetters('purge', 'orders', '--all');
+    const purge = await deadLetters('purge', 'orders', '--all', '--yes');
     const remaining = await deadLetters('list', 'orders');
 
     expect([neither.code, both.code, dryRun.code, purge.code]).toEqual([2, 2, 0, 0]);
     expect(splitLines(dryRun.stdout)).toHaveLength(2);
     expect(dryRun.stderr).toBe('would delete 1 dead letter\n');
     expect(purge.stdout).toMatch(/^deleted message \S+ of group B\n/);
-    expect(purge.stderr).toBe('deleted 1 dead letter\n');
+    expect(withoutPreview(purge.stderr)).toBe('deleted 1 dead letter\n');
     expect(remaining.stdout).toBe('no dead letters found\n');
   });
 
@@ -76,12 +79,12 @@ describe('lanekeeper dead-letters', () => {
     await queue.send('C1', 'C2', 'C3');
     await queue.drain();
 
-    const purge = await deadLetters('purge', 'orders', '--all', '--limit', '1');
-    const redrive = await deadLetters('redrive', 'orders', '--limit', '1');
+    const purge = await deadLetters('purge', 'orders', '--all', '--limit', '1', '--yes');
+    const redrive = await deadLetters('redrive', 'orders', '--limit', '1', '--yes');
 
     const notice = 'stopped at --limit 1, so more dead letters may match. Raise it to include them';
-    expect(splitLines(purge.stderr)).toEqual([notice, 'deleted 1 dead letter']);
-    expect(splitLines(redrive.stderr)).toEqual([notice, 'sent back 1 dead letter']);
+    expect(splitLines(withoutPreview(purge.stderr))).toEqual([notice, 'deleted 1 dead letter']);
+    expect(splitLines(withoutPreview(redrive.stderr))).toEqual([notice, 'sent back 1 dead letter']);
   });
 
   it('does not blame SQS for a dead letter that had space only for its code', () => {

@@ -23,7 +23,7 @@ describe('the output of "jobs show"', () => {
     await settle();
 
     expect(output).toMatch(
-      /^It waits in the group ada, behind payout first, which waits for the notification "confirmation"\./,
+      /^The job waits in the group ada, behind payout first, which waits for the notification "confirmation"\./,
     );
     expect(await show(source, id)).toMatch(/Z +2 s +Earlier jobs of its group +done\n/);
   });

@@ -12,7 +12,7 @@ describe('lanekeeper jobs submit', () => {
     const id = createJobId('count', 'may');
     const args = ['count', 'may', '--input', '{ "n": 5 }'];
     const exists =
-      'A job with this key exists, with the status queued. It continues, and a new key would do all its work a second time.';
+      'A job with this key exists, with the status queued. That job continues, so submitting it under a new key would do all its work a second time.';
 
     expect(await submit(...args)).toEqual({
       code: 0,
@@ -20,7 +20,7 @@ describe('lanekeeper jobs submit', () => {
       stderr: '',
     });
     expect((await submit(...args)).stdout).toBe(`count may: ${exists}\n`);
-    expect((await submit(...args, '--dry-run')).stdout).toBe(`count may (dry run): ${exists}\n`);
+    expect((await submit(...args, '--dry-run')).stdout).toBe(`count may (dry run):\n- ${exists}\n`);
     expect(await readJobRow(backend, id)).toMatchObject({
       input: '{"n":5}',
       groupId: id,

@@ -28,7 +28,7 @@ describe('lanekeeper jobs show', () => {
 
     expect([code, stderr]).toEqual([0, '']);
     expect(splitLines(maskTimesAndIds(stdout))).toEqual([
-      'It succeeded <age> ago.',
+      'The job succeeded <age> ago.',
       '',
       'job            count zombie',
       'status         succeeded',
@@ -91,9 +91,13 @@ describe('lanekeeper jobs show', () => {
 
 describe('lanekeeper jobs cancel, retry and erase', () => {
   it.each([
-    ['cancel', createQueuedJob, '(dry run): The job is cancelled. A cancel is final'],
-    ['retry', createFailedJob, '(dry run): It runs again with the same input'],
-    ['erase', createSucceededJob, 'would be erased'],
+    [
+      'cancel',
+      createQueuedJob,
+      "(dry run):\n- A cancellation is final, so you can't retry the job",
+    ],
+    ['retry', createFailedJob, '(dry run):\n- The job runs again with the same input'],
+    ['erase', createSucceededJob, "(dry run):\n- This permanently deletes the job's input"],
   ])(
     '%s --dry-run says what would happen, and changes nothing',
     async (action, createJob, preview) => {
@@ -118,8 +122,8 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
   it('cancels a queued job once, with the reason in its event', async () => {
     const id = await createQueuedJob(backend, 'cancel');
 
-    const first = await lanekeeper('jobs', 'cancel', id, '--reason', 'not needed');
-    const second = await lanekeeper('jobs', 'cancel', 'count', 'cancel', '--json');
+    const first = await lanekeeper('jobs', 'cancel', id, '--reason', 'not needed', '--yes');
+    const second = await lanekeeper('jobs', 'cancel', 'count', 'cancel', '--json', '--yes');
 
     expect([first.code, first.stdout]).toEqual([0, 'count cancel: The job is cancelled.\n']);
     expect([second.code, parseJsonLines(second.stdout)]).toEqual([
@@ -143,11 +147,11 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
   it('requests that a running job stops, and ends it with --force', async () => {
     const id = await createRunningJob(backend, 'force');
 
-    const request = await lanekeeper('jobs', 'cancel', id);
-    const force = await lanekeeper('jobs', 'cancel', id, '--force');
+    const request = await lanekeeper('jobs', 'cancel', id, '--yes');
+    const force = await lanekeeper('jobs', 'cancel', id, '--force', '--yes');
 
     expect(request.stdout).toBe(
-      `count force: Its worker is asked to stop. Only a cancel by force stops the job without its worker.\n`,
+      "count force: The job's worker is asked to stop. To cancel the job without waiting for its worker, cancel it by force.\n",
     );
     expect([request.code, force.code, force.stdout]).toEqual([
       0,
@@ -188,7 +192,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     await reconcileStoredJob(backend, id);
     const incarnation = (await readJobRow(backend, id))?.['incarnation'];
 
-    const first = await lanekeeper('jobs', 'erase', id, '--reason', 'request 7');
+    const first = await lanekeeper('jobs', 'erase', id, '--reason', 'request 7', '--yes');
     await backend.bucket.create(
       `results/${id}/${incarnation}/late`,
       Readable.from([Buffer.from('late')]),
@@ -197,7 +201,15 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
         uploadId: 'late',
       },
     );
-    const second = await lanekeeper('jobs', 'erase', id, '--reason', 'request 7', '--json');
+    const second = await lanekeeper(
+      'jobs',
+      'erase',
+      id,
+      '--reason',
+      'request 7',
+      '--json',
+      '--yes',
+    );
     const show = await lanekeeper('jobs', 'show', id, '--data');
 
     expect(first.stdout).toBe(
@@ -236,7 +248,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
   it('refuses to erase a job that has not ended', async () => {
     const id = await createQueuedJob(backend, 'unfinished');
 
-    const { code, stderr } = await lanekeeper('jobs', 'erase', id, '--reason', 'test');
+    const { code, stderr } = await lanekeeper('jobs', 'erase', id, '--reason', 'test', '--yes');
 
     expect(stderr).toBe(
       `job-unfinished: job ${id} is queued, and only a finished job can be erased: cancel it first, and let its consumers finish\n`,

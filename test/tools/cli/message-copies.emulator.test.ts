@@ -46,7 +46,7 @@ describe.each([
   it('keeps them through the dead-letter queue and back', async () => {
     const queue = await failMessage(attributes);
 
-    await queue.lanekeeper('dead-letters', 'redrive', 'orders');
+    await queue.lanekeeper('dead-letters', 'redrive', 'orders', '--yes');
     await queue.drain();
 
     const [first, second] = queue.records;

@@ -35,7 +35,7 @@ describe('lanekeeper outbox list', () => {
 
     expect([code, stdout]).toEqual([
       0,
-      'No event waits for a retry. This leaves out new events, which wait for the relay.\n',
+      'No event waits for a retry. This leaves out new events that lanekeeper has not tried to publish yet.\n',
     ]);
   });
 
@@ -69,7 +69,7 @@ describe('lanekeeper outbox retry', () => {
     const dryRun = await lanekeeper('outbox', 'retry', '--dry-run');
     const { code, stdout } = await lanekeeper('outbox', 'retry');
 
-    expect(dryRun.stdout).toContain('(dry run): This sends the events of 2 jobs');
+    expect(dryRun.stdout).toContain('(dry run):\n- This publishes the waiting events of 2 jobs');
     expect([code, stdout]).toEqual([0, 'Published the events of 2 of 2 jobs.\n']);
     expect(await list('--json')).toBe('');
     expect(await readJobRow(backend, older)).toMatchObject({
@@ -96,12 +96,17 @@ describe('lanekeeper outbox drop', () => {
     const { backend, lanekeeper, older, list } = await createBacklog();
 
     const dryRun = await lanekeeper('outbox', 'drop', 'count', 'older', '--dry-run');
-    const first = await lanekeeper('outbox', 'drop', 'count', 'older');
-    const second = await lanekeeper('outbox', 'drop', 'count', 'older', '--json');
+    const first = await lanekeeper('outbox', 'drop', 'count', 'older', '--yes');
+    const second = await lanekeeper('outbox', 'drop', 'count', 'older', '--json', '--yes');
 
     expect(dryRun).toMatchObject({
       code: 0,
-      stdout: 'count older: would drop its event count.failed\n',
+      stdout: [
+        'count older (dry run):\n',
+        `- lanekeeper stops trying to publish the job's event "count.failed", so your consumers don't receive it.\n`,
+        '- If the job publishes another event later, consumers see a gap before it. A consumer that is set to block at a gap, with "onGap", then stops at that later event.\n',
+        '- The last attempt to publish the event failed with "too large".\n',
+      ].join(''),
     });
     expect(first).toMatchObject({
       code: 0,
@@ -123,10 +128,10 @@ describe('lanekeeper outbox drop', () => {
 
     const { stdout } = await lanekeeper('jobs', 'show', second.id);
     const [, command = ''] = /"lanekeeper (outbox drop count first)/.exec(stdout) ?? [];
-    expect(await lanekeeper(...command.split(' '))).toMatchObject({ code: 0 });
+    expect(await lanekeeper(...command.split(' '), '--yes')).toMatchObject({ code: 0 });
     await reconcileStoredJob(backend, first.id, { kind: 'refused', reason: 'too large' });
 
-    expect(stdout).toMatch(/^It waits in the group G, behind count first.* "too large"/);
+    expect(stdout).toMatch(/^The job waits in the group G, behind count first.* "too large"/);
     expect(await jobs.get(job, 'second')).toMatchObject({ status: 'queued' });
   });
 });
@@ -146,10 +151,16 @@ describe('lanekeeper outbox replay', () => {
       'fix',
       '--for',
       'mail',
+      '--yes',
     );
-    const byGroup = await lanekeeper('outbox', 'replay', '--group', group, '--json');
+    const byGroup = await lanekeeper('outbox', 'replay', '--group', group, '--json', '--yes');
 
-    expect(dryRun).toMatchObject({ code: 0, stdout: 'would send 1 event from 1 job\n' });
+    expect(dryRun).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(
+        /^replay \(dry run\):\n(- .+\n)+- This publishes 1 event from 1 job again, .*\n- .+\n$/,
+      ),
+    });
     expect(byJob).toMatchObject({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n' });
     expect(byJob.stderr).toContain('lists no consumers. The replay has no effect unless "mail"');
     expect(parseJsonLines(byGroup.stdout)).toMatchObject([
@@ -162,7 +173,7 @@ describe('lanekeeper outbox replay', () => {
     const targets = { ...settings.targets, 'consumer-mail': 'https://sqs.example/1/mail.fifo' };
     const env = deploymentEnv({ ...settings, targets });
     const replayFor = (names: string) =>
-      runCli(['outbox', 'replay', 'count', 'three', '--for', names], { env });
+      runCli(['outbox', 'replay', 'count', 'three', '--for', names, '--yes'], { env });
 
     const misspelled = await replayFor('mail,mial');
     const known = await replayFor('mail');
@@ -172,7 +183,9 @@ describe('lanekeeper outbox replay', () => {
     expect(known).toEqual({
       code: 0,
       stdout: 'sent 1 of 1 event from 1 job\n',
-      stderr: expect.stringMatching(/^Consumers skip .*\n$/),
+      stderr: expect.stringMatching(
+        /^replay:\n- .+\n- .* all consumers except "mail" to skip .*\n- A consumer skips .*\n$/,
+      ),
     });
   });
 

@@ -30,7 +30,9 @@ describe('lanekeeper queues pause and resume', () => {
     await createMapping(queueArn);
 
     const dryRun = await lanekeeper('queues', 'pause', 'count', '--dry-run');
-    expect(dryRun.stdout).toMatch(/^count \(dry run\): Nothing reads /);
+    expect(dryRun.stdout).toMatch(
+      /^count \(dry run\):\n- .+\n- Lambda stops reading the queue count /,
+    );
     expect(await readStates()).toEqual(['Enabled']);
 
     const pause = await lanekeeper('queues', 'pause', queueArn);

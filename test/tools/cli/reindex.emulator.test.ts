@@ -10,9 +10,11 @@ it('reindex gives ended jobs the deployed retention, unless it is a dry run', as
 
   const dryRun = await lanekeeper('reindex', '--dry-run');
   const before = await readJobRow(backend, id);
-  const { code, stdout } = await lanekeeper('reindex');
+  const { code, stdout } = await lanekeeper('reindex', '--yes');
 
-  expect(dryRun.stdout).toMatch(/^would update the index keys or the expiry of 1 of 1 job\n/);
+  expect(dryRun.stdout).toMatch(
+    /^reindex \(dry run\):\n- This updates 1 of 1 job\. .* expiry time.*\n$/,
+  );
   expect(before).not.toHaveProperty('dueAt');
   expect([code, stdout]).toEqual([
     0,
@@ -27,7 +29,7 @@ it('reindex gives ended jobs the deployed retention, unless it is a dry run', as
 it('reindex refuses to guess the retentions', async () => {
   const env = { ...deploymentEnv(settings), LANEKEEPER_JOBS: undefined };
 
-  expect(await runCli(['reindex'], { env })).toMatchObject({
+  expect(await runCli(['reindex', '--yes'], { env })).toMatchObject({
     code: 2,
     stderr: expect.stringMatching(/^setting-missing: .*LANEKEEPER_JOBS/),
   });

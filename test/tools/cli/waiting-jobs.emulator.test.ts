@@ -69,7 +69,7 @@ describe('lanekeeper jobs notify', () => {
   });
 
   it.each([
-    ['order order-1 --dry-run', 0, /\(dry run\): The job waits for "approval"/],
+    ['order order-1 --dry-run', 0, /\(dry run\):\n(- .+\n)*- The job is waiting for "approval"/],
     ['order order-1 --data={"approved":1}', 1, /^notification-invalid: .*approved/],
     ['order order-1 --name=aproval', 1, /^notification-unknown: .*"aproval"/],
     ['order order-2', 1, /^job-missing: there is no order with the key "order-2"/],
@@ -87,7 +87,7 @@ describe('lanekeeper jobs notify', () => {
 
   it('fails for a job that has ended', async () => {
     const { id, lanekeeper, notify, show } = await setUp();
-    await lanekeeper('jobs', 'cancel', id);
+    await lanekeeper('jobs', 'cancel', id, '--yes');
 
     expect(await notify(id)).toMatchObject({
       code: 1,

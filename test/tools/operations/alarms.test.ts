@@ -25,13 +25,15 @@ describe('status, while the alarm Failing of a queue fires', () => {
     await shop.local.clock.advance(days(1));
 
     expect(await printStatus(shop)).toMatch(
-      /mails\/Failing is firing\n.*search its log.* for a crash/,
+      /mails\/Failing is firing\n.*search the function's log.* for a crash/,
     );
   });
 
   it('does not blame a crash once the dead letters are gone', async () => {
     await using shop = startShop();
 
-    expect(await printStatus(shop)).toMatch(/clears within 45 minutes. If not, look for new dead/);
+    expect(await printStatus(shop)).toMatch(
+      /clears within 45 minutes. Otherwise, look for new dead/,
+    );
   });
 });

@@ -5,6 +5,7 @@ import {
 } from '../../../lib/tools/operations/queues/actions.ts';
 import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
 import { removeDeadLetters } from '../../../lib/tools/operations/queues/redrive.ts';
+import { formatText } from '../../../lib/tools/operations/text.ts';
 import { createCli, splitLines } from '../../support/cli.ts';
 import { shareDeadLetterQueue, startShop } from './queue-shop.ts';
 
@@ -225,9 +226,13 @@ describe('the dead letters of another queue', () => {
     await shop.fail('mails', ...others, 'A10');
     const lanekeeper = createCli(shareDeadLetterQueue(shop.source, ...others));
 
-    const { stderr } = await lanekeeper('dead-letters purge mails --all');
+    const { stderr } = await lanekeeper('dead-letters purge mails --all --yes');
 
     expect(splitLines(stderr)).toEqual([
+      'mails:',
+      expect.stringMatching(/^- This permanently deletes all dead letters of mails/),
+      expect.stringMatching(/^- SQS estimates .* 11 messages/),
+      expect.stringContaining('from other queues are left alone'),
       note,
       expect.stringContaining('so more may match'),
       'deleted 0 dead letters',
@@ -264,6 +269,10 @@ describe('a preview for 14 dead letters of one group, of which SQS shows ten', (
       kind: 'purge',
     });
 
-    expect(effects.flat()[0]).toContain('This deletes about 14 dead letters');
+    expect(effects.map(formatText)).toEqual([
+      "This permanently deletes all dead letters of mails. You can't undo that.",
+      'SQS estimates that the whole dead-letter queue has 14 messages, so expect at most that many.',
+      'If the dead-letter queue is shared, messages from other queues are left alone.',
+    ]);
   });
 });

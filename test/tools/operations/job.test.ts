@@ -28,23 +28,23 @@ describe('the sentence on a job', () => {
   it.each([
     [
       'retry',
-      'It waits for a retry, after "bank-busy" in the step "pay". If you do nothing, it runs again in 9 min, at <time>.',
+      'The job waits for a retry, after "bank-busy" in the step "pay". If you do nothing, it runs again in 9 min, at <time>.',
     ],
     [
       'sleep',
-      'It waits for the end of the sleep "cool-off". If you do nothing, it continues in 2 h, at <time>.',
+      'The job waits for the end of the sleep "cool-off". If you do nothing, it continues in 2 h, at <time>.',
     ],
     [
       'confirm',
-      'It waits for the notification "confirmation". If you do nothing, the wait times out in 47 h, at <time>.',
+      'The job waits for the notification "confirmation". If you do nothing, the wait times out in 47 h, at <time>.',
     ],
     [
       'work',
-      'It has been running for 4 s, in attempt 1. If you do nothing, it runs until it finishes or times out.',
+      'The job has been running for 4 s, in attempt 1. If you do nothing, it runs until it finishes or times out.',
     ],
     [
       'fail',
-      'It has failed with "iban-rejected" in the step "pay". If you do nothing, its group stays blocked. Either retry it, which keeps its saved steps, or cancel it before anybody undoes its work.',
+      'The job has failed with "iban-rejected" in the step "pay". If you do nothing, its group stays blocked.',
     ],
   ] as const)(
     'says what a job with the plan %s does, and the job behind it says so too',
@@ -57,20 +57,32 @@ describe('the sentence on a job', () => {
         `${sentence} It is the first job of the group ada, with 1 job behind it.`,
       );
       expect(toWords((await read('second')).sentence)).toContain(
-        `It waits in the group ada, behind payout first, which ${sentence.slice(3, sentence.indexOf('. If'))}.`,
+        `The job waits in the group ada, behind payout first, which ${sentence.slice('The job '.length, sentence.indexOf('. If'))}.`,
       );
     },
   );
+
+  it('advises to retry a failed job, or to cancel it before its work is undone', async () => {
+    const { submit, read } = startProject();
+    await submit('a', 'fail');
+
+    expect((await read('a')).advice.map(toWords)).toEqual([
+      'To let the job continue, fix the cause and retry it. The retry skips the steps that the job has saved.',
+      'To give up on the job, cancel it before anybody undoes its work. Otherwise somebody may still retry the job, which would then continue as if nothing had been undone.',
+    ]);
+  });
 
   it('names the child that a parent waits for, and the job that has the slot which the child needs', async () => {
     const { submit, read } = startProject();
     await submit('slow', 'work', { job: transfer, seller: 'bob' });
     const id = await submit('a', 'delegate');
 
-    expect(toWords((await read('a')).sentence)).toMatch(/^It waits for its child transfer of-a\. /);
+    expect(toWords((await read('a')).sentence)).toMatch(
+      /^The job waits for its child transfer of-a\. /,
+    );
     const child = await read('of-a', transfer);
     expect(toWords(child.sentence)).toMatch(
-      /^It waits for a slot of the limit bank, whose slot is taken by transfer slow\. /,
+      /^The job waits for a slot of the limit bank, whose slot is taken by transfer slow\. /,
     );
     expect(child.parent).toBe(id);
   });
@@ -96,7 +108,9 @@ describe('the sentence on a job', () => {
     await settle();
 
     const { sentence, job } = await read('a', poll);
-    expect(toWords(sentence)).toContain('a retry, without an error, as after "job.retryLater".');
+    expect(toWords(sentence)).toContain(
+      'a retry, without an error, for example because it has called "job.retryLater".',
+    );
     expect(toWords(job.activity)).toMatch(/^Retries in \d+ min, without an error$/);
   });
 
@@ -116,9 +130,12 @@ describe('the sentence on a job', () => {
     await local.jobs.submit(parent, { key: 'a', input: null });
     await settle();
 
-    expect(toWords((await read('a', parent)).sentence)).toContain(
-      'it stays failed. Retry it once its children have succeeded. It keeps its saved steps.',
+    const { sentence, advice } = await read('a', parent);
+    expect(toWords(sentence)).toContain('it stays failed.');
+    expect(toWords(advice[0])).toBe(
+      'Retry the failed children first, and retry this job once they have succeeded.',
     );
+    expect(advice.map(toWords).join()).toContain('A retry skips the saved steps of a job');
   });
 
   it('says where the attempt before the running one ran out of time', async () => {
@@ -157,10 +174,10 @@ describe('the sentence on a job', () => {
     });
 
     expect(toWords((await read('b', call)).sentence)).toBe(
-      'It waits for the rate limit call for ada. If you do nothing, it starts in 59 min, at <time>.',
+      'The job waits for the rate limit call for ada. If you do nothing, it starts in 59 min, at <time>.',
     );
     expect(toWords((await read('c', call)).sentence)).toBe(
-      'It waits for its start time. If you do nothing, it starts in 5 h, at <time>.',
+      'The job waits for its start time. If you do nothing, it starts in 5 h, at <time>.',
     );
   });
 
@@ -173,7 +190,7 @@ describe('the sentence on a job', () => {
     await local.clock.advance(minutes(13));
 
     expect(toWords((await read('queued')).sentence)).toContain(
-      'No worker has taken it for 13 min, so look for a paused queue',
+      'No worker has taken it for 13 min. Check whether its queue is paused',
     );
     expect(toWords((await read('retrying')).sentence)).toContain(
       'It should have continued 3 min ago, so check that the timer runs.',
@@ -192,10 +209,10 @@ describe('the sentence on a job', () => {
     const { sentence, offers } = await readJob({ ...source, catalog }, id);
 
     expect(toWords(sentence)).toContain(
-      'The config no longer has the job payout, so nothing will run it.',
+      'Your config no longer defines the job payout, so no worker can run it.',
     );
     const { jobs } = await readJobs({ ...source, catalog }, { name: 'payout' });
-    expect(toWords(requireValue(jobs)[0]?.activity)).toContain('nothing will run it');
+    expect(toWords(requireValue(jobs)[0]?.activity)).toContain('no worker can run it');
     expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
   });
 
@@ -333,7 +350,7 @@ describe('the waterfall of a job', () => {
     const details = await read('may', month);
 
     expect(toWords(details.sentence)).toMatch(
-      /^It waits for its 3 children, of which transfer #2 of month has not finished\./,
+      /^The job waits for its 3 children, of which transfer #2 of month has not finished\./,
     );
     expect(outline(details)).toEqual(['statements (3 children): open']);
     expect(details.children).toMatchObject([
@@ -358,7 +375,9 @@ describe('a job without its data', () => {
 
     const [details, data] = [await read('a'), await readJobData(source, id)];
 
-    expect(toWords(details.sentence)).toBe('It was cancelled, and its data was erased 0 s ago.');
+    expect(toWords(details.sentence)).toBe(
+      'The job was cancelled, and its data was erased 0 s ago.',
+    );
     expect([outline(details), details.offers]).toEqual([['Attempt 1 (iban-rejected): failed'], []]);
     expect(data).toMatchObject({ input: undefined, reasons: { erase: 'request 7' } });
     expect(JSON.stringify(data)).not.toContain(secret);

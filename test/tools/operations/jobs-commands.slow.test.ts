@@ -71,7 +71,7 @@ describe('lanekeeper jobs retry without a key', () => {
     const others = await answering('y')('jobs retry invoice --error TypeError');
 
     expect(withoutTerminal.stderr).toMatch(
-      /^invoice: 2 jobs to retry\nBy error: 2 with "TypeError".*leaves out 1 expected failure.*add --yes\n$/s,
+      /^invoice: 2 jobs to retry\n.*\n- The jobs have these errors: 2 with "TypeError".*leaves out 1 job that your code has failed on purpose.*add --yes\n$/s,
     );
     expect([withoutTerminal.code, declined.code, dryRun.code]).toEqual([1, 1, 0]);
     expect(parseJsonLines(cards.stdout)).toMatchObject([
@@ -122,7 +122,9 @@ describe('a job that has saved an error', () => {
 
     const { code, stdout, stderr } = await lanekeeper('jobs retry invoice --yes');
 
-    expect(stderr).toMatch(/leaves out 1 job .* and 1 later job .* Retry invoice ada-refund from/);
+    expect(stderr).toMatch(
+      /leaves out 1 job .* also leaves out 1 later job .* Retry invoice ada-refund from/,
+    );
     expect([code, stdout]).toEqual([1, 'Retried 1 of 1 job.\n']);
   });
 
@@ -138,7 +140,9 @@ describe('a job that has saved an error', () => {
     expect(plain.stderr).toMatch(
       /^retry-needs-step: .* with --from and .* use --force, which keeps them all\n$/,
     );
-    expect(listing.stdout).toContain('"charge", "ship", "refund"');
+    expect(listing.stderr).toMatch(
+      /forgets the success of the steps "charge" and "refund".*\n.*tries the failed step "ship" again/,
+    );
     expect([plain.code, listing.code, retry.code, ran]).toEqual([1, 1, 0, ['charge', 'charge']]);
   });
 });
@@ -153,7 +157,10 @@ it('corrects the input of one job, unless it is invalid', async () => {
   expect((await correct('{}')).stderr).toMatch(/^input-invalid: /);
   expect(await correct('{"n":3}')).toMatchObject({
     code: 1,
-    stdout: expect.stringContaining('(dry run): It runs again with the new input'),
+    stdout: '',
+    stderr: expect.stringMatching(
+      /The job runs again with the new input.*Nothing has changed yet/s,
+    ),
   });
   expect((await correct('{"n":3} --yes')).stdout).toBe('count a: The job runs again.\n');
   expect((await createCli(source)('jobs show count a --data')).stdout).toContain('{"n":3}');

@@ -127,7 +127,7 @@ describe('a failing message', () => {
 
     const { stdout } = await lanekeeper('groups show scans p-9');
     const status = await lanekeeper('status scans');
-    await lanekeeper('groups skip scans p-9');
+    await lanekeeper('groups skip scans p-9 --yes');
     await local.clock.advance(hours(1));
 
     expect(stdout).toContain('has failed once with "crashed"');
@@ -302,7 +302,7 @@ describe('a dead letter', () => {
     const { local, source, requestIds, send, lanekeeper } = await startParcels(fail);
     await send('scans');
 
-    if (error === 'skipped') await lanekeeper('groups skip scans p-9');
+    if (error === 'skipped') await lanekeeper('groups skip scans p-9 --yes');
     await local.clock.advance(hours(1));
 
     expect((await listDeadLetters(source, 'scans')).value).toMatchObject([

@@ -80,8 +80,10 @@ describe('the overview', () => {
     await local.clock.advance(minutes(15));
 
     expect(listAlerts(await readOverview(source))).toEqual([
-      'Group ada of payout has been blocked for 15 min: blocked failed with "iban-rejected". 1 job waits until you retry or cancel it.',
-      expect.stringMatching(/^1 payout job has been retrying for 15 min: It last got "bank-busy"/),
+      'Group ada of payout has been blocked for 15 min: The job blocked failed with "iban-rejected". 1 job waits until you retry or cancel the failed job.',
+      expect.stringMatching(
+        /^1 payout job has been retrying for 15 min: It last failed with "bank-busy"/,
+      ),
       expect.stringMatching(/^The queue webhooks has 1 dead letter/),
     ]);
     expect(listAlerts(await readStatus(source, 'webhooks'))).toHaveLength(1);
@@ -143,7 +145,9 @@ describe('the overview', () => {
 
     expect(listAlerts(await readOverview(source))).toEqual([
       expect.stringMatching(/^1 line job has failed unexpectedly/),
-      expect.stringMatching(/^1 order job has failed unexpectedly.*once its children/),
+      expect.stringMatching(
+        /^1 order job has failed unexpectedly.*children first, and retry their parent once they have succeeded/,
+      ),
     ]);
     expect(jobs).toMatchObject([{ id: createJobId('order', 'true') }]);
   });
@@ -157,7 +161,7 @@ describe('the overview', () => {
     await local.clock.advance(minutes(11));
 
     expect(formatText((await readOverview(source)).alerts[0]?.detail ?? [])).toMatch(
-      /^It last got "http-503". It has been waiting for the host "crm.example" since 2026-05-01T12:00.* beyond 2026-05-02T12:00/,
+      /^It last failed with "http-503". It has been waiting for the host "crm.example" since 2026-05-01T12:00.* any attempts until 2026-05-02T12:00/,
     );
   });
 
@@ -181,7 +185,9 @@ describe('the overview', () => {
 
     expect(listAlerts(overview)).toEqual([
       expect.stringMatching(/^The timer has stopped/),
-      expect.stringMatching(/The oldest waits for a retry.* It should have continued \d+ min ago/),
+      expect.stringMatching(
+        /The oldest job waits for a retry.* It should have continued \d+ min ago/,
+      ),
     ]);
     // The console shows an alert's command only if it has no link.
     expect(overview.alerts[0]?.link).toBeUndefined();
@@ -196,7 +202,7 @@ describe('the overview', () => {
     await local.clock.advance(minutes(9));
 
     expect(listAlerts(await readOverview(source))).toEqual([
-      'The queue payout is paused: Its jobs wait until you resume it.',
+      'The queue payout is paused: Its jobs wait until you resume the queue.',
     ]);
   });
 
@@ -206,7 +212,7 @@ describe('the overview', () => {
 
     const { alerts } = await readOverview({ ...source, readAlarms: async () => [alarm] });
 
-    expect(toWords(alerts[0]?.detail)).toContain('it clears within 45 minutes');
+    expect(toWords(alerts[0]?.detail)).toContain('the alarm clears within 45 minutes');
   });
 
   it('adds each firing alarm that nothing else explains', async () => {
@@ -226,7 +232,7 @@ describe('the overview', () => {
       'The alarm shop/Lanekeeper/transfer/Blocked is firing',
     ]);
     expect(toWords(alerts[2]?.detail)).toMatch(
-      /If its cause is over, it clears within 30 minutes. If not, this still holds: A group waits. See the docs$/,
+      /If the problem is already over, the alarm clears within 30 minutes. Otherwise, its description still applies: A group waits. See the docs$/,
     );
   });
 

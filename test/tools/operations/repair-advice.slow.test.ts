@@ -2,13 +2,13 @@
 
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, isFailure, permanent } from '../../../lib/index.ts';
+import { defineJob, hours, isFailure, permanent } from '../../../lib/index.ts';
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
 import { createCli } from '../../support/cli.ts';
 import { payout, secret, startProject, toWords, transfer } from './project.ts';
 
-function start() {
-  const project = startProject();
+function start(settings?: Parameters<typeof startProject>[0]) {
+  const project = startProject(settings);
   /** Runs a command, answers no to its question, and returns all that it has printed. */
   async function lanekeeper(line: string) {
     const { code, stdout, stderr } = await createCli(project.source, async () => 'n')(line);
@@ -22,7 +22,7 @@ const failingInput = { seller: 'ada', plan: 'fail', iban: secret } as const;
 
 describe('the advice to use a new key', () => {
   const inSafeOrder =
-    /repeats every step.* cancel this job.* consumers have finished, and then undo only/;
+    /repeats every step.* cancel the old job.* wait for any consumer that cleans up.* then undo the rest/;
 
   it.each([
     ['job-unfinished', 'sleep', { from: 'reserve' }],
@@ -45,7 +45,7 @@ describe('the advice to use a new key', () => {
     const action = { kind: 'submit', name: 'payout', key: 'a', input: failingInput } as const;
     const text = toWords((await previewJobAction(source, action)).effects[0]);
 
-    expect(text).toContain('To continue after its saved steps, retry it.');
+    expect(text).toMatch(/retry that job, which then continues after its saved steps.* new key/);
     expect(text).toMatch(inSafeOrder);
   });
 
@@ -64,7 +64,7 @@ describe('the advice to use a new key', () => {
     await submit('a');
 
     await expect(local.jobs.retry(payout, 'a')).rejects.toThrow(
-      /repeats every step, including those that this job has done$/,
+      /repeats every step, including those that the old job has done$/,
     );
   });
 });
@@ -74,15 +74,19 @@ describe('a cancelled child', () => {
     const project = start();
     await project.submit('slow', 'work', { job: transfer, seller: 'bob' });
     await project.submit('a', 'delegate');
-    await project.lanekeeper('jobs cancel transfer of-a');
+    await project.lanekeeper('jobs cancel transfer of-a --yes');
     return project;
   }
 
   it('is advised --from wherever it is advised --force', async () => {
     const { local, lanekeeper } = await cancelChild();
 
-    for (const line of ['jobs retry transfer of-a', 'jobs show payout a'])
-      expect((await lanekeeper(line)).text).toContain('first undone step with --from');
+    expect((await lanekeeper('jobs retry transfer of-a')).text).toMatch(
+      /--force.*pass the first undone step to --from/,
+    );
+    expect((await lanekeeper('jobs show payout a')).text).toMatch(
+      /--force.*\n.*use --from with the first undone step/,
+    );
     await expect(local.jobs.retry(transfer, 'of-a')).rejects.toThrow(/force: true.*"from"/);
   });
 
@@ -90,11 +94,36 @@ describe('a cancelled child', () => {
     const { lanekeeper, getStatus } = await cancelChild();
 
     const { code, text } = await lanekeeper('jobs retry transfer of-a --force');
-    expect(text).toMatch(/consumer .* may undo its work.*--from/);
+    expect(text).toContain("consumers may have cleaned up after this job's cancellation");
     expect([code, await getStatus('of-a', transfer)]).toEqual([1, 'cancelled']);
     await lanekeeper('jobs retry transfer of-a --force --yes');
 
     expect(await getStatus('of-a', transfer)).toBe('waiting');
+  });
+
+  it('is advised --from in that warning if it has saved a step', async () => {
+    const child = defineJob({
+      name: 'child',
+      input: v.null(),
+      async run(job) {
+        await job.step('charge', () => {});
+        await job.sleep('cool-off', hours(1));
+      },
+    });
+    const parent = defineJob({
+      name: 'parent',
+      input: v.null(),
+      uses: [child],
+      run: (job) => job.call('call', child, { key: 'a', input: null }),
+    });
+    const { local, lanekeeper, settle } = start({ jobs: [parent, child] });
+    await local.jobs.submit(parent, { key: 'a', input: null });
+    await settle();
+    await lanekeeper('jobs cancel child a --yes');
+
+    const { text } = await lanekeeper('jobs retry child a --force');
+
+    expect(text).toMatch(/consumers may have cleaned up.*\n.*"charge" is saved.*use --from/);
   });
 });
 
@@ -112,7 +141,7 @@ describe('a retry', () => {
       await local.runUntilIdle();
 
       expect(await preview()).toMatch(
-        /keeps its old notifications.*refunded payment counts as paid/,
+        /receives its old notifications again.*no longer apply.*refunded payment/,
       );
     },
   );
@@ -133,7 +162,7 @@ describe('a retry', () => {
   ])('with %s says that it only completes a cancel, and exits with 1', async (flags, status) => {
     const { lanekeeper, submit, getStatus } = start();
     await submit('a', 'work');
-    await lanekeeper('jobs cancel payout a');
+    await lanekeeper('jobs cancel payout a --yes');
 
     const { code, text } = await lanekeeper(`jobs retry payout a ${flags}`);
 
@@ -148,7 +177,17 @@ it('says before a cancel of many jobs that it is final, and how to stop for now'
 
   const { text } = await lanekeeper('jobs cancel payout --group ada');
 
-  expect(text).toMatch(/is final.*unless it is a child.*queues pause.*\n.*a consumer/);
+  expect(text).toMatch(/is final.*\n.*your consumers.*\n.*queues pause/);
+});
+
+it('says before a cancel of many children that a child can still be retried', async () => {
+  const { lanekeeper, submit } = start();
+  await submit('slow', 'work', { job: transfer, seller: 'bob' });
+  await submit('a', 'delegate');
+
+  const { text } = await lanekeeper('jobs cancel transfer --group ada');
+
+  expect(text).toMatch(/is final.*unless it is another job's child/);
 });
 
 it('says before the erasure of a failed job to cancel it first', async () => {
@@ -158,11 +197,9 @@ it('says before the erasure of a failed job to cancel it first', async () => {
   const preview = async (key: string) =>
     (await lanekeeper(`jobs erase transfer ${key} --reason request --dry-run`)).text;
 
-  expect(await preview('failed')).toContain(
-    'cancel a failed job first, and let that consumer finish',
-  );
+  expect(await preview('failed')).toContain('cancel this job first and let that consumer finish');
   expect(await preview('succeeded')).not.toContain('cancel');
-  expect((await lanekeeper('jobs erase transfer failed --reason request')).text).toContain(
+  expect((await lanekeeper('jobs erase transfer failed --reason request --yes')).text).toContain(
     'undone by hand',
   );
 });

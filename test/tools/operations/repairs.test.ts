@@ -70,7 +70,7 @@ describe('lanekeeper jobs erase', () => {
     const { source, submit } = startProject();
     const [id, child] = [await submit('a', 'delegate'), createJobId('transfer', 'of-a')];
     const erase = async (job: string) =>
-      (await createCli(source)(`jobs erase ${job} --reason asked`)).stdout;
+      (await createCli(source)(`jobs erase ${job} --reason asked --yes`)).stdout;
 
     expect(await erase(id)).toContain(child);
     expect(await erase(id)).toContain(child);
@@ -82,8 +82,10 @@ describe('lanekeeper outbox replay', () => {
   it('says that consumers skip what they have processed, and names --as', async () => {
     const { source, submit } = startProject();
 
-    const { stderr } = await createCli(source)(`outbox replay ${await submit('a')} --dry-run`);
+    const { stdout } = await createCli(source)(`outbox replay ${await submit('a')} --dry-run`);
 
-    expect(stderr).toMatch(/^Consumers skip .* --as LABEL/);
+    expect(stdout).toMatch(
+      /^- A consumer skips the events that it has processed .* --for CONSUMER and --as LABEL/m,
+    );
   });
 });

@@ -81,17 +81,16 @@ describe('the way to a log', () => {
 
 describe('lanekeeper status without alarms', () => {
   it.each([
-    ['deployment', /middleware that throws.*: lanekeeper status payout --stack shop$/],
-    ['dev', /only in the output of "lanekeeper dev"/],
-  ] as const)('says what it can’t see of a %s, and where to look', async (kind, line) => {
+    ['deployment', /^.*middleware that throws.*:\n {2}\$ lanekeeper status payout --stack shop\n/],
+    ['dev', /^.*only in the output of "lanekeeper dev"/],
+  ] as const)('says what it can’t see of a %s, and where to look', async (kind, hint) => {
     const source = { ...startProject().source, kind, readAlarms: undefined };
 
     const { code, stdout } = await createCli(source)('status');
 
-    expect(stdout.split('\n', 2)).toEqual([
-      'No recorded failure needs attention',
-      expect.stringMatching(line),
-    ]);
+    const [summary, ...rest] = stdout.split('\n');
+    expect(summary).toBe('No recorded failure needs attention');
+    expect(rest.join('\n')).toMatch(hint);
     expect(code).toBe(0);
   });
 });

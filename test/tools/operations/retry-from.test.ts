@@ -33,9 +33,11 @@ describe('a job that would only replay its error', () => {
   it('says so, and offers a retry from a step first', async () => {
     const { read } = await failOrders();
 
-    const { sentence, offers } = await read('refunded', order);
+    const { advice, offers } = await read('refunded', order);
 
-    expect(toWords(sentence)).toContain('retry it from a step');
+    expect(advice.map(toWords).join()).toMatch(
+      /would take the same path.*retry with --force.*retry with --from/,
+    );
     expect(offers.slice(0, 2)).toMatchObject([
       { label: 'Retry from a step', steps: ['check', 'charge', 'pack', 'label', 'ship', 'refund'] },
       { label: 'Force a retry', force: true },
@@ -47,11 +49,12 @@ describe('a job that would only replay its error', () => {
 
     const preview = await previewJobAction(source, { kind: 'retry', job, from: 'charge' });
 
-    expect(preview.effects.slice(1).map(toWords)).toEqual([
-      'These saved steps and waits are deleted, and run again if its code gets there: "charge", "pack", "label", "ship", "refund".',
-      'These steps had succeeded, and get a new idempotency key, so a partner does their work a second time: "charge", "pack", "label", "refund".',
-      'Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.',
-      'Its step "check" is saved, and won\'t run again, even if that work was undone.',
+    expect(preview.effects.map(toWords)).toEqual([
+      'The job forgets the success of the steps "charge", "pack", "label" and "refund", and can do that work a second time. Each step that had succeeded gets a new idempotency key, so a customer may be charged twice unless you have undone the work.',
+      'The job tries the failed step "ship" again.',
+      'A step that had not succeeded sends its old idempotency key again, as long as its name is the same. A service that has already seen that key may repeat its old answer instead of doing the work.',
+      `The job's step "check" is saved and won't run again, even if that work was undone.`,
+      'The job runs again with the same input, and gets all its attempts back.',
     ]);
     expect(preview.command).toBe('lanekeeper jobs retry order refunded --from charge --stack shop');
   });
@@ -64,7 +67,7 @@ describe('a job that would only replay its error', () => {
       const { effects } = await previewJobAction(source, { kind: 'retry', job, ...options });
 
       expect(effects.map(toWords)).toContain(
-        'Its code gets the saved error or timeout of "ship" again.',
+        `The job's code gets the saved error or timeout of "ship" again.`,
       );
     },
   );
@@ -77,7 +80,7 @@ describe('a job that would only replay its error', () => {
 
     expect(jobs).toMatchObject([{ id: createJobId('order', 'plain') }]);
     expect(toWords(effects.at(-1))).toBe(
-      'This leaves out 1 job that would only get a saved error or timeout again. Retry order refunded from a step.',
+      'This leaves out 1 job that would only get a saved error or timeout again. Retry order refunded from a step instead.',
     );
   });
 

@@ -137,7 +137,7 @@ describe('lanekeeper groups', () => {
     await lanekeeper('groups retry payout ada');
     await settle();
     const retried = await see('stuck');
-    const skip = await lanekeeper('groups skip payout ada');
+    const skip = await lanekeeper('groups skip payout ada --yes');
     await settle();
 
     expect(blocked.stdout).toMatch(
@@ -149,28 +149,31 @@ describe('lanekeeper groups', () => {
   });
 
   it.each([
-    ['retry', ['bad', 'good']],
-    ['skip', ['good']],
-  ])('shows what blocks a group of messages, and continues it with %s', async (verb, expected) => {
-    const { lanekeeper, settle, handled, broken } = await blockGroups();
-    broken.clear();
+    ['retry', ['bad', 'good'], ''],
+    ['skip', ['good'], ' --yes'],
+  ])(
+    'shows what blocks a group of messages, and continues it with %s',
+    async (verb, expected, flags) => {
+      const { lanekeeper, settle, handled, broken } = await blockGroups();
+      broken.clear();
 
-    const blocked = await lanekeeper('groups show webhooks cust-2 --json --data');
-    const { code } = await lanekeeper(`groups ${verb} webhooks cust-2`);
-    await settle();
+      const blocked = await lanekeeper('groups show webhooks cust-2 --json --data');
+      const { code } = await lanekeeper(`groups ${verb} webhooks cust-2${flags}`);
+      await settle();
 
-    expect(parseJsonLines(blocked.stdout)).toMatchObject([
-      { name: 'webhooks', group: 'cust-2', isBlocked: true, error: 'RangeError' },
-    ]);
-    expect(blocked.stdout).toMatch(/"RangeError: too long"/);
-    expect([code, handled]).toEqual([0, expected]);
-  });
+      expect(parseJsonLines(blocked.stdout)).toMatchObject([
+        { name: 'webhooks', group: 'cust-2', isBlocked: true, error: 'RangeError' },
+      ]);
+      expect(blocked.stdout).toMatch(/"RangeError: too long"/);
+      expect([code, handled]).toEqual([0, expected]);
+    },
+  );
 
   it('cancels no job that merely takes long, and lists the names for an unknown one', async () => {
     const { source, submit, getStatus } = startProject();
     await submit('a', 'sleep');
 
-    const skip = await createCli(source)('groups skip payout ada');
+    const skip = await createCli(source)('groups skip payout ada --yes');
     const unknown = await createCli(source)('groups show payuot ada');
 
     expect(skip.stderr).toMatch(/^group-not-blocked: /);

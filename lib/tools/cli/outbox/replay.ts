@@ -1,14 +1,32 @@
-import { busConsumerName } from '../../../core/resources/resources.ts';
-import { formatIsoTime } from '../../../core/time.ts';
-import { type ReplayReport, replayEvents } from '../../../jobs/outbox/replay.ts';
+import { busConsumerName, durations } from '../../../core/resources/resources.ts';
+import { elapsed, formatIsoTime } from '../../../core/time.ts';
+import {
+  prepareReplay,
+  type ReplayReport,
+  type ReplaySettings,
+} from '../../../jobs/outbox/replay.ts';
 import { formatCount, formatNumber } from '../../operations/format.ts';
-import { defineCommand, defineSinceOption, parseInteger, parseTime } from '../command.ts';
-import { actionOptions, connect, type Deployment, withReadProgress } from '../deployment.ts';
+import { code, listParts, listPresent, say, type Text } from '../../operations/text.ts';
+import {
+  type CommandResult,
+  defineCommand,
+  defineSinceOption,
+  parseInteger,
+  parseTime,
+} from '../command.ts';
+import { confirm, riskyActionOptions } from '../confirm.ts';
+import { connect, type Deployment, withReadProgress } from '../deployment.ts';
 import { unknownNameError, usageError } from '../errors.ts';
+import { formatFacts } from '../format.ts';
 import { checkJobName, findJob, namesOneJob } from '../jobs/arguments.ts';
 
 export const outboxReplay = defineCommand({
-  arguments: { usage: '[NAME [KEY]]', help: 'only events of these jobs', min: 0, max: 2 },
+  arguments: {
+    usage: '[NAME [KEY]]',
+    help: 'only events of the jobs with this name, or of one job',
+    min: 0,
+    max: 2,
+  },
   options: {
     group: { type: 'string', value: 'KEY', help: 'only events of this group' },
     since: defineSinceOption('happened'),
@@ -17,20 +35,36 @@ export const outboxReplay = defineCommand({
     as: {
       type: 'string',
       value: 'LABEL',
-      help: 'those consumers also repeat the events that they remember, once for each LABEL',
+      help: 'also repeat events that the consumers have already processed',
     },
     rate: { type: 'string', value: 'N', default: '100', help: 'maximum events per second' },
-    ...actionOptions,
+    ...riskyActionOptions,
   },
-  notes: `Without --for, every consumer repeats the events that are older than 36 days, because it has forgotten them.
-Without a KEY, it needs --since or --group, and scans the entire jobs table.
-The exit code is 1 if the topic didn't accept all events, or if a job could not be read.`,
+  notes: `Use this command to give old events to a new consumer, or to a consumer that has
+missed them. It counts the events, shows what they will cause, and asks first.
+
+Always name the consumers with --for. Otherwise every consumer receives the
+events. A consumer remembers for only 36 days which events it has processed, so
+it would process all older events a second time.
+
+To make a consumer also repeat the events that it remembers, add --as with any
+label, such as "fixed-template". The consumer repeats each event once for that
+label, so it is safe to run the same command again within 36 days.
+
+A projection, which builds a table from events, never applies an event twice,
+even with --as.
+
+Unless you name one job with its KEY, you must pass --since or --group. Even
+with those filters, the command has to scan the whole jobs table.
+
+The exit code is 1 if the SNS topic didn't accept all events, or if the row of a
+job could not be read.`,
   examples: [
     'invoice --since 2026-01-01T00:00Z --for totals',
     'invoice inv-7 --for mail --as fix',
   ] as const,
   async run(shell, options, args) {
-    const { group, 'dry-run': dryRun } = options;
+    const { group } = options;
     const consumers = options.for?.split(',');
     if (options.as !== undefined && consumers === undefined)
       throw usageError('--as needs --for, with the consumers that process the events again');
@@ -44,22 +78,30 @@ The exit code is 1 if the topic didn't accept all events, or if a job could not 
     const name = job === undefined ? args[0] : undefined;
     if (name !== undefined) await checkJobName(source, name);
     if (consumers !== undefined) checkConsumers(deployment, consumers);
-    const report = await replayEvents(
-      withReadProgress(shell, source).backend,
+    const settings = { for: consumers, as: options.as, rate };
+    const { backend } = withReadProgress(shell, source);
+    const { preview, firstEventTime, send } = await prepareReplay(
+      backend,
       { job, group, name, since, until },
-      { for: consumers, as: options.as, rate, dryRun },
+      settings,
     );
-    deployment.printResult({ ...report, dryRun }, formatReplay(report, dryRun));
-    if (report.events > 0) deployment.log(describeSkipping(options.as));
-    return report.unsent.length + report.unreadable === 0 ? 'succeeded' : 'failed';
+    const now = backend.clock.now();
+    const hasForgottenEvents = elapsed(firstEventTime ?? now, now) > durations.recordRetention;
+    const effects = listEffects(preview, { ...settings, hasForgottenEvents });
+    if (options['dry-run']) {
+      const lines = ['replay (dry run):', ...formatFacts(effects, shell.columns)];
+      deployment.printResult({ ...preview, dryRun: true }, lines);
+      return toCommandResult(preview);
+    }
+    const question = `Replay ${formatCount(preview.events, 'event')}?`;
+    const confirmation = { heading: 'replay:', effects, question };
+    if (preview.events > 0 && !(await confirm(shell, confirmation, options))) return 'failed';
+
+    const report = await send();
+    deployment.printResult({ ...report, dryRun: false }, formatReplay(report));
+    return toCommandResult(report);
   },
 });
-
-function describeSkipping(label: string | undefined): string {
-  if (label !== undefined)
-    return `Consumers skip the events that they have already processed with --as ${label}.`;
-  return 'Consumers skip the events that they have already processed in the last 36 days. To repeat those, use --for CONSUMER with --as LABEL.';
-}
 
 /** With a misspelled name, all consumers would skip the replay. */
 function checkConsumers({ source, log }: Deployment, names: readonly string[]): void {
@@ -73,23 +115,64 @@ function checkConsumers({ source, log }: Deployment, names: readonly string[]): 
   log(`this deployment lists no consumers. The replay has no effect unless "${unknown}" exists`);
 }
 
-function formatReplay(report: ReplayReport, dryRun: boolean): readonly string[] {
-  const { sent, unsent, erased, incomplete, unreadable } = report;
-  const total = `${formatCount(report.events, 'event')} from ${formatCount(report.jobs, 'job')}`;
-  const lines = [dryRun ? `would send ${total}` : `sent ${formatNumber(sent)} of ${total}`];
+const noEvents = 'No published event matches, so there is nothing to replay.';
+
+interface ReplayDetails extends ReplaySettings {
+  /** Whether some events are so old that a consumer no longer knows that it has processed them. */
+  readonly hasForgottenEvents: boolean;
+}
+
+function listEffects(report: ReplayReport, details: ReplayDetails): readonly Text[] {
+  const { for: consumers, as: label, hasForgottenEvents } = details;
+  const gaps = listGaps(report).map((gap) => say`${gap}`);
+  if (report.events === 0) return [say`${noEvents}`, ...gaps];
+  return listPresent(
+    label !== undefined &&
+      say`Because of --as, a consumer's handler runs again even for events that it has already processed. For example, it may send an email twice.`,
+    label === undefined &&
+      hasForgottenEvents &&
+      say`Some events are older than 36 days, so a consumer may have forgotten them, and its handler then runs again. For example, it may send an email twice.`,
+    say`A replayed event arrives after newer events, so a handler that saves the latest state can overwrite newer data.`,
+    consumers === undefined
+      ? say`This publishes ${countEvents(report)} again, for all consumers. To choose the consumers, name them with --for.`
+      : say`This publishes ${countEvents(report)} again, and tells all consumers except ${listParts(consumers.map(code))} to skip the replay.`,
+    label === undefined
+      ? say`A consumer skips the events that it has processed in the last 36 days. To make it repeat those too, add ${consumers === undefined && '--for CONSUMER and '}--as LABEL, with a label of your choice.`
+      : say`If you run this command again with --as ${label} within 36 days, the handler skips the events that it has already repeated.`,
+    ...gaps,
+  );
+}
+
+/** Says which events the replay can't include. */
+function listGaps({ incomplete, unreadable }: ReplayReport): readonly string[] {
+  const gaps: string[] = [];
+  if (unreadable > 0)
+    gaps.push(
+      `The replay leaves out ${formatCount(unreadable, 'job')} with a row that is malformed, or that a newer deployment has written.`,
+    );
+  if (incomplete.length > 0)
+    gaps.push(
+      `The earliest events of at least ${formatCount(incomplete.length, 'job')} are no longer stored, starting with ${incomplete[0]}.`,
+    );
+  return gaps;
+}
+
+function countEvents({ events, jobs }: ReplayReport): string {
+  return `${formatCount(events, 'event')} from ${formatCount(jobs, 'job')}`;
+}
+
+function toCommandResult({ unsent, unreadable }: ReplayReport): CommandResult {
+  return unsent.length + unreadable === 0 ? 'succeeded' : 'failed';
+}
+
+function formatReplay(report: ReplayReport): readonly string[] {
+  const { events, sent, unsent, erased } = report;
+  const lines = [events === 0 ? noEvents : `sent ${formatNumber(sent)} of ${countEvents(report)}`];
   if (unsent[0] !== undefined)
     lines.push(
       `could not send ${formatCount(unsent.length, 'event')}, starting with ${unsent[0].event} of group ${unsent[0].group}`,
       'Run the command again when the topic has recovered. Consumers recognize duplicates by their ids',
     );
   if (erased > 0) lines.push(`skipped ${formatCount(erased, 'event')} erased during the replay`);
-  if (unreadable > 0)
-    lines.push(
-      `skipped ${formatCount(unreadable, 'job')} written by a newer deployment, or malformed`,
-    );
-  if (incomplete.length > 0)
-    lines.push(
-      `the earliest events of at least ${formatCount(incomplete.length, 'job')} are no longer stored, starting with ${incomplete[0]}`,
-    );
-  return lines;
+  return [...lines, ...listGaps(report)];
 }

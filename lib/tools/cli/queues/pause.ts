@@ -7,6 +7,19 @@ import { runQueueAction } from '../actions.ts';
 import { type Command, defineCommand, queueArgument } from '../command.ts';
 import { actionOptions, connect, type Deployment } from '../deployment.ts';
 
+const notes = {
+  pause: `The command disables the queue's event source mapping in Lambda. Invocations
+that are already running finish. Workers in containers are not paused.
+
+If you pause a job's queue, the children that those jobs have already started
+keep running, unless you pause their queues too.
+
+SQS deletes a waiting message after 14 days at most, so resume the queue before
+then. Jobs survive a longer pause, because lanekeeper sends them again.`,
+  resume: `The command enables the queue's event source mapping in Lambda again, and waits
+for up to two minutes until Lambda has applied that change.`,
+};
+
 export const queuesPause = definePauseCommand('pause');
 export const queuesResume = definePauseCommand('resume');
 
@@ -14,15 +27,11 @@ function definePauseCommand(kind: PauseAction['kind']): Command {
   return defineCommand({
     arguments: queueArgument,
     options: actionOptions,
+    notes: notes[kind],
     examples: ['invoice --stack shop'],
     async run(shell, options, [queue = '']) {
       const deployment = await connect(shell, options);
-      const result = await runQueueAction(
-        deployment,
-        { name: queue },
-        { kind, queue },
-        options['dry-run'],
-      );
+      const result = await runQueueAction(deployment, { name: queue }, { kind, queue }, options);
       if (result === 'failed' || options['dry-run']) return result;
       return waitForLambda(deployment, { kind, queue });
     },

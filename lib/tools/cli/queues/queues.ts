@@ -23,8 +23,8 @@ export const queuesSend = defineCommand({
     },
     ...actionOptions,
   },
-  notes:
-    'The body is sent as it is, and no schema checks it. To start a job, use "lanekeeper jobs submit".',
+  notes: `The command sends the body exactly as you pass it, without checking it against
+the queue's schema. To start a job, use "lanekeeper jobs submit" instead.`,
   examples: [`orders '{"id":7}' --group cust-2`] as const,
   async run(shell, options, [name = '', bodyOrFile = '']) {
     const { group, 'dry-run': dryRun } = options;

@@ -6,13 +6,14 @@ import { isGroupSemaphore } from '../../../jobs/row/waiter-keys.ts';
 import { describeAwaitedEvent, findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
+import { adviseOnRepair, describePause } from '../jobs/advice.ts';
 import { findOpenChild } from '../jobs/children.ts';
 import { describeSavedSteps, nameJob } from '../jobs/phrases.ts';
 import { requireJob } from '../jobs/rows.ts';
 import { readHolders, type SemaphoreFront } from '../jobs/semaphore-front.ts';
 import { blocksGroup, describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause } from '../jobs/views.ts';
-import type { JobSource } from '../source.ts';
+import type { JobSource, Source } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
 import { findGroupLockTime } from './job-groups.ts';
 
@@ -27,7 +28,7 @@ interface JobAhead {
 const maxDepth = 3;
 
 export async function readCauses(
-  source: JobSource,
+  source: Source,
   { holders, waiting }: SemaphoreFront,
 ): Promise<readonly Cause[]> {
   const [holder] = holders.jobs;
@@ -45,7 +46,7 @@ export async function readCauses(
       ? say`${jobsWait} behind ${nameJob(holder)}`
       : say`No job waits behind ${nameJob(holder)}`,
     detail: joinSentences(
-      say`That job has been the first of its group since ${time(findGroupLockTime(holder))}.`,
+      say`The job ${formatKey(holder)} has been the first of its group since ${time(findGroupLockTime(holder))}.`,
       saved && say`${saved}.`,
       !blocksGroup(holder) &&
         hasWaitingJobs &&
@@ -65,11 +66,7 @@ function describeIdle(jobsWait: string | false): Cause {
   return { kind: 'backlog', title, detail, offers: [] };
 }
 
-async function followWaits(
-  source: JobSource,
-  job: JobRow,
-  depth: number,
-): Promise<readonly Cause[]> {
+async function followWaits(source: Source, job: JobRow, depth: number): Promise<readonly Cause[]> {
   const ahead = await findJobAhead(source, job).catch(
     (error): JobAhead => ({
       sentence: say`Could not read what it waits for: ${formatError(error)}.`,
@@ -78,7 +75,7 @@ async function followWaits(
   // The first cause already offers to cancel the holder.
   const cancel = depth > 1 ? findCancelOffer(job, formatKey(job)) : undefined;
   const cause = {
-    ...describeCause(source, job, ahead),
+    ...(await describeCause(source, job, ahead)),
     offers: [...listOffersToContinue(source, job), ...(cancel ? [cancel] : [])],
   };
   if (depth === maxDepth) return [cause];
@@ -89,20 +86,22 @@ async function followWaits(
   return [cause, ...(await followWaits(source, ahead.job, depth + 1))];
 }
 
-function describeCause(
-  source: JobSource,
+async function describeCause(
+  source: Source,
   job: JobRow,
   ahead: JobAhead | undefined,
-): Omit<Cause, 'offers'> {
+): Promise<Omit<Cause, 'offers'>> {
   const { predicate, outlook } = describeState(job, source.backend.clock.now());
+  const pause = await describePause(source, job);
   return {
     kind:
       job.reason ?? (job.status === 'queued' || job.status === 'running' ? job.status : 'failed'),
     title: say`${nameJob(job)} ${predicate}`,
     detail: joinSentences(
       ahead?.sentence,
-      describeRemoval(source, job) ?? outlook,
+      describeRemoval(source, job) ?? pause ?? outlook,
       describeOutage(source, job),
+      ...adviseOnRepair(job),
     ),
   };
 }

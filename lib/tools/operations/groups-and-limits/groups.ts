@@ -2,6 +2,7 @@ import { parseJobName } from '../../../core/resources/resources.ts';
 import { formatSemaphoreKey } from '../../../jobs/definition/semaphore-settings.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { readDue } from '../indexes.ts';
+import { describePause } from '../jobs/advice.ts';
 import { readSemaphoreFront } from '../jobs/semaphore-front.ts';
 import type { Cause, GroupOrLimitName, GroupsView, GroupView } from '../jobs/views.ts';
 import {
@@ -9,6 +10,8 @@ import {
   findFirstOfGroup,
   listFailingMessages,
 } from '../queues/failing-messages.ts';
+import { findQueue } from '../queues/find-queue.ts';
+import { isQueuePaused } from '../queues/queues.ts';
 import { joinResults, listItems, success, tryRead } from '../read-result.ts';
 import type { JobSource, Source } from '../source.ts';
 import { link, say, time } from '../text.ts';
@@ -62,20 +65,28 @@ export async function readGroup(
     : readJobGroup(source, { name: groupName ?? name, key });
 }
 
-async function readJobGroup(
-  source: JobSource,
-  { name, key }: GroupOrLimitName,
-): Promise<GroupView> {
+async function readJobGroup(source: Source, { name, key }: GroupOrLimitName): Promise<GroupView> {
   const { store, clock } = source.backend;
   const pk = formatSemaphoreKey('group', name, key);
   const front = await readSemaphoreFront(store, pk, { holders: 1, waiting: 25 });
   const jobGroup = describeJobGroup({ ...front, name, key }, clock.now());
+  const [holder] = front.holders.jobs;
+  const [causes, pause] = await Promise.all([
+    readCauses(source, front),
+    holder && describePause(source, holder),
+  ]);
+  const isPaused = pause !== undefined;
+  // The usual activity, such as "Retries in 2 min", would announce an attempt that doesn't happen.
+  const holders = isPaused
+    ? jobGroup.holders.map((job) => ({ ...job, activity: say`Its queue is paused` }))
+    : jobGroup.holders;
   return {
     name,
     key,
     isBlocked: jobGroup.isBlocked,
-    causes: await readCauses(source, front),
-    jobGroup,
+    isPaused,
+    causes,
+    jobGroup: { ...jobGroup, holders },
   };
 }
 
@@ -101,14 +112,15 @@ async function readMessageGroup(
     };
   }
   const { isBlocking, since } = message;
+  const isPaused = await isQueuePaused(source, await findQueue(source, name));
   const end = isBlocking ? 'you skip it' : 'has no attempts left';
-  const outlook = message.isSkipped ? 'until then' : `until it succeeds or ${end}`;
+  const outlook = message.isSkipped ? 'until then' : `until this message succeeds or ${end}`;
   const cause: Cause = {
     kind: isBlocking ? 'failed' : 'retry',
     title: say`Its first message has been failing since ${time(since)}`,
-    detail: say`It ${describeFailingMessage(message, source.backend.clock.now())} The later messages of the group wait ${outlook}.`,
+    detail: say`It ${describeFailingMessage(message, source.backend.clock.now(), isPaused)} The later messages of the group wait ${outlook}.`,
     offers: [],
     message,
   };
-  return { name, key, isBlocked: isBlocking, causes: [cause] };
+  return { name, key, isBlocked: isBlocking, isPaused, causes: [cause] };
 }

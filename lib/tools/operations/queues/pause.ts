@@ -1,7 +1,8 @@
+import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { type ActionOutcome, formatCommand, type Preview } from '../action.ts';
 import { formatCount } from '../format.ts';
 import type { Source } from '../source.ts';
-import { code, listParts, say } from '../text.ts';
+import { code, listParts, say, type Text } from '../text.ts';
 import { findQueue } from './find-queue.ts';
 import type { PauseAction } from './views.ts';
 
@@ -18,11 +19,8 @@ export async function previewPauseAction(source: Source, action: PauseAction): P
   const messages = `about ${formatCount(waiting, 'waiting message')}`;
   const effects =
     kind === 'pause'
-      ? [
-          say`Nothing reads ${queue.name} until you resume it. Running invocations finish.`,
-          say`It has ${messages}. They stay for up to 14 days, and no failures are counted.`,
-        ]
-      : [say`The handler of ${queue.name} reads its queue again, which has ${messages}.`];
+      ? listPauseEffects(queue, messages)
+      : [say`Lambda starts reading the queue ${queue.name} again, which has ${messages}.`];
   if (queue.jobs.length > 1)
     effects.push(say`The queue is shared, so this affects ${listParts(queue.jobs.map(code))}.`);
   return {
@@ -32,6 +30,18 @@ export async function previewPauseAction(source: Source, action: PauseAction): P
     isPossible: obstacle === undefined,
     command: formatCommand(source, `queues ${kind}`, [action.queue]),
   };
+}
+
+function listPauseEffects({ name, kind }: CatalogQueue, messages: string): Text[] {
+  const warning =
+    kind === 'job'
+      ? say`If the paused jobs have started children, those keep running, unless you pause their queues too.`
+      : say`SQS deletes a waiting message after 14 days at most, so resume the queue before then.`;
+  return [
+    warning,
+    say`Lambda stops reading the queue ${name} until you resume it, but invocations that are already running finish.`,
+    say`The queue has ${messages}. Waiting doesn't use up any attempts.`,
+  ];
 }
 
 /** Disables or enables the event source mappings of a queue. It doesn't wait for Lambda to apply that. */
@@ -65,7 +75,7 @@ async function planChange(source: Source, { kind, queue: name }: PauseAction) {
   else if (updates.length === 0)
     obstacle = {
       kind: 'unchanged',
-      message: say`There is nothing to ${kind}: that is already done or under way.`,
+      message: say`There is nothing to ${kind}, because that change is already done or under way.`,
     };
   return { queue, waiting, updates, obstacle };
 }

@@ -46,7 +46,7 @@ export const queues: readonly Assumption[] = [
       ]);
       await expectLog(context, 'dead', [next]);
       await fix(context, 'dead');
-      const redrive = ['dead-letters', 'redrive', 'orders', '--group', 'dead'];
+      const redrive = ['dead-letters', 'redrive', 'orders', '--group', 'dead', '--yes'];
       await waitForOutput(context, redrive, /sent back 1 /);
       await expectLog(context, 'dead', [next, dead]);
       return 'The group went on without the dead letter, which ran after the redrive.';

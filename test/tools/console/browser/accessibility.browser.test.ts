@@ -99,7 +99,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
   it('the way from the overview of a deployment without alarms to a log', async () => {
     const source = { ...scene.readOnly.getSource(), readAlarms: undefined };
     const page = await open({ ...scene.readOnly, getSource: () => source }, 'overview');
-    await page.getByText('No alarms are known here').waitFor();
+    await page.getByText(/no CloudWatch alarms/i).waitFor();
     const problems = await findProblems(page);
 
     await page.getByRole('link', { name: "A queue's page names the log" }).click();

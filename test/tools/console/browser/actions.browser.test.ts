@@ -83,7 +83,7 @@ describe('on a deployment with --write', () => {
 
     await press('Correct the input', { 'Input, as JSON': JSON.stringify(input) });
 
-    await expectAfter(seconds(30), 'It succeeded');
+    await expectAfter(seconds(30), 'The job succeeded');
   });
 
   it('lists the steps that run again before it retries a job from one', async () => {
@@ -93,7 +93,7 @@ describe('on a deployment with --write', () => {
     await page.getByRole('button', { name: 'Retry from a step…' }).click();
     await dialog.getByText('Choose the first step that must run again.').waitFor();
     await dialog.getByLabel('Run again from').selectOption('reserve');
-    await dialog.getByText('gets there: reserve').waitFor();
+    await dialog.getByText('forgets the success of the step reserve').waitFor();
     await dialog.locator('[type=submit][aria-disabled=false]').click();
 
     await page.getByText('The job runs again.').waitFor();
@@ -105,7 +105,7 @@ describe('on a deployment with --write', () => {
     await press('Cancel');
     await press('Cancel by force', stackName);
 
-    await page.getByText('It was cancelled').waitFor();
+    await page.getByText('The job was cancelled').waitFor();
   });
 
   it('resends late events, and says so if their target still refuses them', async () => {

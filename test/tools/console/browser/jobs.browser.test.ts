@@ -126,7 +126,7 @@ describe('the page of a job', () => {
     payouts.local.faults.crash({ at: 'claim', when: 'after' });
     await payouts.act({ kind: 'retry', job: second });
     await payouts.advance(600);
-    await page.getByText(/^It succeeded/).waitFor();
+    await page.getByText(/^The job succeeded/).waitFor();
 
     const panel = page.getByRole('region', { name: 'Details' });
     for (const attempt of [1, 2]) {

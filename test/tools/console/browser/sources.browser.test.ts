@@ -21,7 +21,7 @@ describe('lanekeeper dev', () => {
 
     await page.getByRole('button', { name: 'Skip the wait' }).click();
 
-    await page.getByText(/^It succeeded/).waitFor();
+    await page.getByText(/^The job succeeded/).waitFor();
   });
 
   it('sends a message, which a worker handles', async () => {

@@ -1,9 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ActionOutcome, Preview } from '../../../operations/action.ts';
-import { formatText } from '../../../operations/text.ts';
 import { ErrorBanner } from '../components/banner.tsx';
 import { Dialog } from '../components/dialog.tsx';
-import { Sentence } from '../components/sentence.tsx';
+import { FactList } from '../components/fact-list.tsx';
 import { useOverlays } from '../shell/overlays.tsx';
 import { useSource } from '../shell/source.ts';
 import { SourceName } from '../shell/source-name.tsx';
@@ -45,7 +44,7 @@ export function ActionDialog({ action }: { action: Action }) {
           onInput={(value) => setValues({ ...values, [field.name]: value })}
         />
       ))}
-      <Effects preview={preview} />
+      <FactList facts={preview?.effects} />
       {isOffered && action.takesReason && kind === 'deployment' && (
         <TextInput label="Reason" value={reason} onInput={setReason} />
       )}
@@ -104,19 +103,6 @@ function useApply(apply: () => Promise<ActionOutcome>) {
     showDialog(undefined);
   }
   return { ...request, start: () => request.start(applyAndClose) };
-}
-
-function Effects({ preview }: { preview: Preview | undefined }) {
-  if (preview === undefined) return null;
-  return (
-    <div class="effects">
-      {preview.effects.map((effect) => (
-        <p key={formatText(effect)}>
-          <Sentence text={effect} />
-        </p>
-      ))}
-    </div>
-  );
 }
 
 /** A form opens with `{}`, which most schemas refuse. That is no mistake of the user's, but it tells what to type. */

@@ -42,7 +42,7 @@ function Progress({ progress }: { progress: ChildrenProgress }) {
   return (
     <>
       <p class="note buttons">
-        {failed > 0 && <span class="pill red">{formatNumber(failed)} failed</span>}
+        {failed > 0 && <span class="pill red">{formatNumber(failed)} failed or cancelled</span>}
         {open > 0 && <span class="pill blue">{formatNumber(open)} unfinished</span>}
         <span class="pill green">{formatNumber(succeeded)} succeeded</span>
       </p>

@@ -3,6 +3,7 @@ import { formatKey } from '../../../operations/format.ts';
 import type { JobDetails } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
+import { FactList } from '../components/fact-list.tsx';
 import { getJobLook } from '../components/looks.ts';
 import { Sentence } from '../components/sentence.tsx';
 import { Title } from '../components/title.tsx';
@@ -56,7 +57,7 @@ export function JobPage() {
   );
 }
 
-function JobTitle({ details: { job, sentence, offers } }: { details: JobDetails }) {
+function JobTitle({ details: { job, sentence, advice, offers } }: { details: JobDetails }) {
   const { Icon, tone } = getJobLook(job);
   const sameName = toAddress({ kind: 'jobs', name: job.name });
   return (
@@ -76,9 +77,12 @@ function JobTitle({ details: { job, sentence, offers } }: { details: JobDetails 
           <OfferButtons offers={offers} hasPrimary />
         </div>
       </Title>
-      <p class="intro">
-        <Sentence text={sentence} />
-      </p>
+      <div class="intro">
+        <p>
+          <Sentence text={sentence} />
+        </p>
+        <FactList facts={advice} />
+      </div>
     </>
   );
 }

@@ -1,7 +1,7 @@
 import { assertNever } from '../../../../core/assert-never.ts';
 import type { JobId } from '../../../../core/ids.ts';
 import { checkReason, decideOperatorAction } from '../../../../jobs/client/operator-actions.ts';
-import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
+import { readJobOrThrow, readWellFormedJob } from '../../../../jobs/engine/malformed-rows.ts';
 import { createJobId, type JobRow } from '../../../../jobs/row/job-row.ts';
 import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';
 import { requireSameJob } from '../../../../jobs/submit/same-job.ts';
@@ -20,7 +20,6 @@ import {
 import {
   listCancelEffects,
   listNotificationEffects,
-  listRetryEffects,
   listSkipEffects,
   listSubmissionEffects,
 } from './effects.ts';
@@ -31,6 +30,7 @@ import {
   describeSubmission,
 } from './outcomes.ts';
 import type { ActionOf, JobAction } from './requests.ts';
+import { listRetryEffects } from './retry-effects.ts';
 
 export interface JobPreview extends Preview {
   readonly id: JobId;
@@ -118,11 +118,16 @@ async function forecastChange(
   const { result, transition } = decideOperatorAction(change, job, source.backend.clock.now());
   const outcome = describeChange(action.kind, { kind: result, job: transition?.job ?? job });
   if (job === undefined || outcome.kind !== 'done') return { outcome, effects: [] };
-  const effects =
-    action.kind === 'cancel'
-      ? await listCancelEffects(source, job, result === 'requested')
-      : listRetryEffects(job, { hasNewInput: hasNewInput(action), from });
-  return { outcome, effects };
+  if (action.kind === 'cancel')
+    return { outcome, effects: await listCancelEffects(source, job, result === 'requested') };
+  const details = { hasNewInput: hasNewInput(action), from, parent: await readParent(source, job) };
+  return { outcome, effects: listRetryEffects(job, details) };
+}
+
+async function readParent({ backend }: JobSource, { parent }: JobRow) {
+  const row = parent && (await readWellFormedJob(backend.store, parent.id));
+  // An id can be used again after its job was deleted, but an incarnation is unique.
+  return row?.incarnation === parent?.incarnation ? row : undefined;
 }
 
 function nameAction(action: JobAction, job: JobRow | undefined): Pick<Preview, 'title' | 'button'> {

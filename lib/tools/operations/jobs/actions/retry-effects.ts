@@ -1,0 +1,164 @@
+// Says what the retry of one job would do. Each fact is one item, and the most harmful facts come first.
+
+import { hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
+import { listRecords } from '../../../../jobs/row/records.ts';
+import {
+  forgetCalls,
+  hasStartedJobs,
+  listCallsFrom,
+  listSavedCalls,
+  nameCalls,
+  nameStartStep,
+  type SavedCall,
+} from '../../../../jobs/steps/forget-steps.ts';
+import { code, listParts, listPresent, say, type Text } from '../../text.ts';
+import { describeSavedSteps, linkGroup, linkLimit, nameJob } from '../phrases.ts';
+import { takenFromWorker } from './effects.ts';
+
+interface RetryDetails {
+  readonly hasNewInput: boolean;
+  /** The first step or wait that runs again. */
+  readonly from: string | undefined;
+  /** The job's parent, if it has one that still exists. */
+  readonly parent: JobRow | undefined;
+}
+
+export function listRetryEffects(job: JobRow, details: RetryDetails): readonly Text[] {
+  if (job.reason === 'group')
+    return [
+      say`The job no longer waits for its start time, but it still waits for the earlier jobs of its group.`,
+    ];
+  return listPresent(
+    ...(hasEnded(job) ? listNewRunEffects(job, details) : listEarlyStartEffects(job)),
+    job.limit && say`The job first waits for a free slot of the limit ${linkLimit(job)}.`,
+  );
+}
+
+/** For a job that has failed, or a child that was cancelled. */
+function listNewRunEffects(job: JobRow, details: RetryDetails): readonly Text[] {
+  const { hasNewInput, from, parent } = details;
+  const forgotten = from === undefined ? [] : listCallsFrom(job, from);
+  // The user's code hasn't named the step that starts the children of a wait, so we don't list it as saved.
+  const startSteps = forgotten.map(({ name }) => nameStartStep(name));
+  const hidden = listSavedCalls(job).filter(({ name }) => startSteps.includes(name));
+  const kept = forgetCalls(job, [...forgotten, ...hidden], true);
+  const savedErrors = listSavedCalls(kept).filter(({ hasFailed }) => hasFailed);
+  const place = job.groupLock ? 'stays the first job of' : 'moves to the end of';
+  return listPresent(
+    parent && describeFinishedParent(parent),
+    ...listRepeatedWork(job, forgotten),
+    ...listSkippedWork(kept, from),
+    describeOldNotifications(job),
+    hasNewInput &&
+      say`The new input doesn't change any idempotency key, so a service that has already seen a key may ignore the new values, and repeat its old answer.`,
+    savedErrors.length > 0 &&
+      say`The job's code gets the saved error or timeout of ${listParts(nameCalls(savedErrors).map(code))} again.`,
+    say`The job runs again with ${hasNewInput ? 'the new' : 'the same'} input, and gets all its attempts back.`,
+    job.group !== undefined && say`The job ${place} the group ${linkGroup(job)}.`,
+  );
+}
+
+/** A parent that has finished without this child may have settled the child's work in another way. */
+function describeFinishedParent(parent: JobRow): Text | undefined {
+  if (parent.status === 'cancelled')
+    return say`The job's parent, ${nameJob(parent)}, is cancelled, and its work may have been undone. For example, this job could pay out money that has already been returned.`;
+  if (parent.status === 'succeeded')
+    return say`The job's parent, ${nameJob(parent)}, has already succeeded without this job, and may have compensated for it, for example with a refund.`;
+  return undefined;
+}
+
+/** Warns of the work that can happen twice, or not at all, because the job forgets these steps and waits. */
+function listRepeatedWork(job: JobRow, forgotten: readonly SavedCall[]): readonly Text[] {
+  if (forgotten.length === 0) return [];
+  const starters = forgotten.filter(({ name }) => hasStartedJobs(job, name));
+  const startSteps = starters.map(({ name }) => nameStartStep(name));
+  const others = forgotten.filter(
+    (call) => !starters.includes(call) && !startSteps.includes(call.name),
+  );
+  const steps = others.filter(({ kind }) => kind === 'step');
+  const succeeded = nameCalls(steps.filter(({ hasFailed }) => !hasFailed));
+  const failed = [
+    ...nameCalls(steps.filter(({ hasFailed }) => hasFailed)),
+    ...findUnsavedStep(job),
+  ];
+  const waits = nameCalls(others.filter(({ kind }) => kind === 'wait'));
+  return listPresent(
+    succeeded.length > 0 &&
+      say`The job forgets the success of ${nameAll('step', succeeded)}, and can do that work a second time. Each step that had succeeded gets a new idempotency key, so a customer may be charged twice unless you have undone the work.`,
+    starters.length > 0 &&
+      say`This job has started other jobs in ${nameAll('step', nameCalls(starters))}, and normally continues with those. But they can start again and repeat their work if the step's name changes. For example, a repeated charge returns a new payment id, so a step that is named after that id counts as a new step.`,
+    failed.length > 0 && say`The job tries ${nameAll('failed step', failed)} again.`,
+    // This also applies to a step that was interrupted, of which the job's row has no record.
+    succeeded.length + failed.length > 0 &&
+      say`A step that had not succeeded sends its old idempotency key again, as long as its name is the same. A service that has already seen that key may repeat its old answer instead of doing the work.`,
+    waits.length > 0 && say`The job repeats ${nameAll('wait', waits)}.`,
+  );
+}
+
+/** Returns the step in which the job's last attempt has failed, unless that step is saved. */
+function findUnsavedStep(job: JobRow): readonly string[] {
+  const step = job.attempts?.at(-1)?.step;
+  const isSaved = listSavedCalls(job).some(({ name }) => name === step);
+  return step === undefined || isSaved ? [] : [step];
+}
+
+/**
+ * Warns that the job skips its saved steps, although their work may have been undone.
+ *
+ * @param job - without the steps that the retry forgets
+ */
+function listSkippedWork(job: JobRow, from: string | undefined): readonly Text[] {
+  const savedSteps = describeSavedSteps(job);
+  const isCancelled = job.status === 'cancelled';
+  const advice =
+    isCancelled &&
+    from === undefined &&
+    ' To repeat such work, use --from with the first undone step.';
+  return listPresent(
+    isCancelled &&
+      say`One of your consumers may have cleaned up after this job's cancellation, for example with a refund. lanekeeper can't see that, so let your consumers finish, and check what they have done.`,
+    savedSteps && say`${savedSteps} and won't run again, even if that work was undone.${advice}`,
+  );
+}
+
+/**
+ * A manager approves a refund of 10, and an operator retries the job with an input of 100. Its wait then returns the old
+ * approval. We can't discard that, because a notification may also be a payment, which nobody sends twice. So we warn.
+ */
+function describeOldNotifications(job: JobRow): Text | undefined {
+  const names = new Set(listRecords(job, 'notification').map(([, { name }]) => name));
+  if (names.size === 0) return undefined;
+  return say`The job receives its old notifications again: ${listParts([...names].map(code))}. It acts on them even if they no longer apply, unless your code checks for that. Examples are an approval of a different amount, or the notice of a refunded payment.`;
+}
+
+/**
+ * For example `the steps "charge" and "ship"`. Unlike `listParts`, it never shortens the list, because the operator
+ * must see everything that runs again.
+ */
+function nameAll(noun: string, names: readonly string[]): Text {
+  const last = code(names.at(-1) ?? '');
+  if (names.length === 1) return say`the ${noun} ${last}`;
+  const others = names.slice(0, -1).flatMap((name) => [', ', code(name)]);
+  return say`the ${noun}s ${others.slice(1)} and ${last}`;
+}
+
+/** For a job that has not ended, and whose next attempt the retry only brings forward. */
+function listEarlyStartEffects(job: JobRow): readonly Text[] {
+  const savedSteps = describeSavedSteps(job);
+  return listPresent(
+    ...describeEarlyStart(job),
+    savedSteps && say`${savedSteps} and won't run again.`,
+  );
+}
+
+function describeEarlyStart({ status, reason }: JobRow): readonly Text[] {
+  if (status === 'running')
+    return [
+      takenFromWorker,
+      say`A new attempt starts, and repeats all work that no step has saved.`,
+    ];
+  if (reason === 'time') return [say`The job no longer waits for its start time.`];
+  return [
+    say`The job's next attempt starts without its delay. Its earlier failures still count towards its maximum number of attempts.`,
+  ];
+}

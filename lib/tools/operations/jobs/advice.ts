@@ -1,0 +1,70 @@
+// What `jobs show`, `groups show` and the console tell an operator about a job that doesn't continue by itself.
+
+import { nameError } from '../../../core/failures/error-names.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { findRecord } from '../../../jobs/row/records.ts';
+import { listSavedCalls, type SavedCall } from '../../../jobs/steps/forget-steps.ts';
+import { isQueuePaused } from '../queues/queues.ts';
+import type { Source } from '../source.ts';
+import { code, link, listPresent, say, type Text } from '../text.ts';
+import { nameFailure } from './phrases.ts';
+
+/** Says how to repair a failed job, with one item for each step or warning. Other jobs get no advice. */
+export function adviseOnRepair(job: JobRow): readonly Text[] {
+  if (job.status !== 'failed' || job.erasedAt !== undefined) return [];
+  const hasFailedChildren = nameFailure(job) === 'child-failed';
+  return listPresent(
+    job.parent &&
+      say`If the job's parent has already compensated for this failure, for example with a refund, cancel this job instead of retrying it.`,
+    ...(hasFailedChildren ? adviceOnChildren : []),
+    ...adviseOnRetry(job, hasFailedChildren),
+  );
+}
+
+const adviceOnChildren: readonly Text[] = [
+  say`Retry the failed children first, and retry this job once they have succeeded.`,
+  say`Don't retry a child if this job's code has already compensated for that child's failure, for example with a refund.`,
+  say`If a child was cancelled, but its work is still needed, let your consumers finish any cleanup, and then retry the child with --force.`,
+];
+
+function adviseOnRetry(job: JobRow, hasFailedChildren: boolean): readonly Text[] {
+  const calls = listSavedCalls(job);
+  const failedCall = job.replaysFailure && calls.findLast(({ hasFailed }) => hasFailed);
+  if (failedCall) return adviseOnSavedFailure(job, failedCall);
+  if (hasFailedChildren)
+    return [
+      say`A retry skips the saved steps of a job, even if their work was undone. To repeat such work, use --from with the first undone step.`,
+    ];
+  const skipping = calls.length > 0 && ' The retry skips the steps that the job has saved.';
+  return [
+    say`To let the job continue, fix the cause and retry it.${skipping}`,
+    say`To give up on the job, cancel it before anybody undoes its work. Otherwise somebody may still retry the job, which would then continue as if nothing had been undone.`,
+  ];
+}
+
+/** Only the operator knows which of the two retries is right, so the advice gives the condition for each. */
+function adviseOnSavedFailure(job: JobRow, { kind, name }: SavedCall): readonly Text[] {
+  const failure = kind === 'step' && findRecord(job, 'step', name)?.failure;
+  const event = failure
+    ? say`Before the job failed, its code caught the error ${code(nameError(failure))} of the step ${code(name)}.`
+    : say`Before the job failed, its wait ${code(name)} timed out.`;
+  return [
+    say`${event} That outcome is saved, so a retry would take the same path through your code, and probably fail again. A plain retry is therefore refused.`,
+    say`If you have fixed a bug that comes after ${code(name)}, and no work was undone, retry with --force. The job then keeps all its saved steps.`,
+    say`If ${code(name)} or an earlier step must run again, retry with --from and the first such step. For example, a charge must run again if it was refunded.`,
+    say`Take care with --from, because it also repeats all later steps, even those that have succeeded, so a customer may be charged twice.`,
+  ];
+}
+
+/**
+ * Returns a sentence if the job is about to run, or waits for a certain time, but its queue is paused. The sentence
+ * replaces the job's usual outlook, which would announce a start that doesn't happen.
+ */
+export async function describePause(source: Source, job: JobRow): Promise<Text | undefined> {
+  const waitsForTime = job.reason === 'retry' || job.reason === 'time' || job.reason === 'rate';
+  if (job.status !== 'queued' && !waitsForTime) return undefined;
+  const queue = source.catalog.queues.find(({ jobs }) => jobs.includes(job.name));
+  if (queue === undefined || !(await isQueuePaused(source, queue))) return undefined;
+  const { name } = queue;
+  return say`The queue ${link(name, { kind: 'queue', name })} is paused, so the job won't run until you resume that queue with ${code('queues resume')}.`;
+}
