@@ -11,7 +11,7 @@ import { formatText, joinSentences } from '../operations/text.ts';
 import type { CommandResult } from './command.ts';
 import { confirm, type RiskyActionOptions } from './confirm.ts';
 import type { Deployment } from './deployment.ts';
-import { formatFacts, wrapText } from './format.ts';
+import { formatDryRun, wrapText } from './format.ts';
 
 /** The job, queue or group on which a command acts. */
 type Subject = Readonly<Partial<Record<'name' | 'key' | 'group', string>>>;
@@ -63,10 +63,8 @@ async function runAction(
   const { would: kind, effects, title: question } = await action.preview();
   const message = joinSentences(...effects);
   if (dryRun) {
-    deployment.printResult({ ...subject, kind, message: formatText(message), dryRun }, [
-      `${[...Object.values(subject), '(dry run)'].join(' ')}:`,
-      ...formatFacts(effects, deployment.columns),
-    ]);
+    const lines = formatDryRun(Object.values(subject), effects, deployment.columns);
+    deployment.printResult({ ...subject, kind, message: formatText(message), dryRun }, lines);
     return toCommandResult(kind);
   }
   // There is nothing to ask if the action would be refused, or would change nothing.

@@ -4,7 +4,7 @@ import { code, listPresent, say, type Text } from '../operations/text.ts';
 import { type CommandResult, defineCommand, type Shell } from './command.ts';
 import { confirm, riskyActionOptions } from './confirm.ts';
 import { connect, withReadProgress } from './deployment.ts';
-import { formatFacts } from './format.ts';
+import { formatDryRun } from './format.ts';
 
 export const reindex = defineCommand({
   options: riskyActionOptions,
@@ -33,7 +33,7 @@ malformed row, or two jobs that both count as the first job of one group.`,
 
     const preview = await scan(true);
     if (options['dry-run']) {
-      const lines = ['reindex (dry run):', ...formatFacts(listEffects(preview), shell.columns)];
+      const lines = formatDryRun(['reindex'], listEffects(preview), shell.columns);
       shell.printResult({ ...preview, dryRun: true }, lines);
       return toCommandResult(preview);
     }

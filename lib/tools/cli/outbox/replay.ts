@@ -17,7 +17,7 @@ import {
 import { confirm, riskyActionOptions } from '../confirm.ts';
 import { connect, type Deployment, withReadProgress } from '../deployment.ts';
 import { unknownNameError, usageError } from '../errors.ts';
-import { formatFacts } from '../format.ts';
+import { formatDryRun } from '../format.ts';
 import { checkJobName, findJob, namesOneJob } from '../jobs/arguments.ts';
 
 export const outboxReplay = defineCommand({
@@ -89,7 +89,7 @@ job could not be read.`,
     const hasForgottenEvents = elapsed(firstEventTime ?? now, now) > durations.recordRetention;
     const effects = listEffects(preview, { ...settings, hasForgottenEvents });
     if (options['dry-run']) {
-      const lines = ['replay (dry run):', ...formatFacts(effects, shell.columns)];
+      const lines = formatDryRun(['replay'], effects, shell.columns);
       deployment.printResult({ ...preview, dryRun: true }, lines);
       return toCommandResult(preview);
     }
