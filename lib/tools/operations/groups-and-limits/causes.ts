@@ -97,6 +97,7 @@ async function describeCause(
     kind:
       job.reason ?? (job.status === 'queued' || job.status === 'running' ? job.status : 'failed'),
     title: say`${nameJob(job)} ${predicate}`,
+    isPaused: pause !== undefined,
     detail: joinSentences(
       ahead?.sentence,
       describeRemoval(source, job) ?? pause ?? outlook,

@@ -2,7 +2,6 @@ import { parseJobName } from '../../../core/resources/resources.ts';
 import { formatSemaphoreKey } from '../../../jobs/definition/semaphore-settings.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { readDue } from '../indexes.ts';
-import { describePause } from '../jobs/advice.ts';
 import { readSemaphoreFront } from '../jobs/semaphore-front.ts';
 import type { Cause, GroupOrLimitName, GroupsView, GroupView } from '../jobs/views.ts';
 import {
@@ -70,12 +69,9 @@ async function readJobGroup(source: Source, { name, key }: GroupOrLimitName): Pr
   const pk = formatSemaphoreKey('group', name, key);
   const front = await readSemaphoreFront(store, pk, { holders: 1, waiting: 25 });
   const jobGroup = describeJobGroup({ ...front, name, key }, clock.now());
-  const [holder] = front.holders.jobs;
-  const [causes, pause] = await Promise.all([
-    readCauses(source, front),
-    holder && describePause(source, holder),
-  ]);
-  const isPaused = pause !== undefined;
+  const causes = await readCauses(source, front);
+  // The first cause is about the group's backlog, and the second about the job that holds the group lock.
+  const isPaused = causes[1]?.isPaused ?? false;
   // The usual activity, such as "Retries in 2 min", would announce an attempt that doesn't happen.
   const holders = isPaused
     ? jobGroup.holders.map((job) => ({ ...job, activity: say`Its queue is paused` }))
