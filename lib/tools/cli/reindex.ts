@@ -16,7 +16,8 @@ export const reindex = defineCommand({
 
 Finished jobs that are older than their retention are deleted afterwards, and
 you can't undo that. A job that has failed because of a bug or an outage is
-kept, but one that your code has failed on purpose with permanent() is not.
+kept. One that your code has failed on purpose with permanent() is deleted too,
+unless it blocks its group or its parent still needs it.
 
 The command scans the whole jobs table to show what it will change, asks, and
 then scans the table again to make the changes. With --yes, it scans only once.

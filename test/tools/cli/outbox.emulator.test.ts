@@ -103,7 +103,7 @@ describe('lanekeeper outbox drop', () => {
       code: 0,
       stdout: [
         'count older (dry run):\n',
-        `- lanekeeper stops trying to publish the job's event "count.failed", so your consumers don't receive it.\n`,
+        `- lanekeeper stops trying to publish the job's event "count.failed", so your consumers don't receive it now. The event stays in the job's row, so a replay can still send it.\n`,
         '- If the job publishes another event later, consumers see a gap before it. A consumer that is set to block at a gap, with "onGap", then stops at that later event.\n',
         '- The last attempt to publish the event failed with "too large".\n',
       ].join(''),

@@ -272,7 +272,7 @@ describe('a preview for 14 dead letters of one group, of which SQS shows ten', (
     expect(effects.map(formatText)).toEqual([
       "This permanently deletes all dead letters of mails. You can't undo that.",
       'SQS estimates that the whole dead-letter queue has 14 messages, so expect at most that many.',
-      'If the dead-letter queue is shared, messages from other queues are left alone.',
+      'If the dead-letter queue is shared, messages from other queues are left alone, except those that do not name their queue.',
     ]);
   });
 });

@@ -49,10 +49,11 @@ it would process all older events a second time.
 
 To make a consumer also repeat the events that it remembers, add --as with any
 label, such as "fixed-template". The consumer repeats each event once for that
-label, so it is safe to run the same command again within 36 days.
+label, and skips it if you run the same command again within 36 days.
 
-A projection, which builds a table from events, never applies an event twice,
-even with --as.
+A projection, which builds a table from events, skips the events that it has
+applied, even with --as. But a replay can bring back a row that a projection has
+removed more than 36 days ago, unless it includes the event that removed it.
 
 Unless you name one job with its KEY, you must pass --since or --group. Even
 with those filters, the command has to scan the whole jobs table.
@@ -117,6 +118,9 @@ function checkConsumers({ source, log }: Deployment, names: readonly string[]): 
 
 const noEvents = 'No published event matches, so there is nothing to replay.';
 
+const otherSubscribers =
+  'Other subscribers of the topic, such as the targets of an event bus, must skip duplicates themselves.';
+
 interface ReplayDetails extends ReplaySettings {
   /** Whether some events are so old that a consumer no longer knows that it has processed them. */
   readonly hasForgottenEvents: boolean;
@@ -137,8 +141,8 @@ function listEffects(report: ReplayReport, details: ReplayDetails): readonly Tex
       ? say`This publishes ${countEvents(report)} again, for all consumers. To choose the consumers, name them with --for.`
       : say`This publishes ${countEvents(report)} again, and tells all consumers except ${listParts(consumers.map(code))} to skip the replay.`,
     label === undefined
-      ? say`A consumer skips the events that it has processed in the last 36 days. To make it repeat those too, add ${consumers === undefined && '--for CONSUMER and '}--as LABEL, with a label of your choice.`
-      : say`If you run this command again with --as ${label} within 36 days, the handler skips the events that it has already repeated.`,
+      ? say`A consumer skips the events that it has processed in the last 36 days. To make it repeat those too, add ${consumers === undefined && '--for CONSUMER and '}--as LABEL, with a label of your choice. ${otherSubscribers}`
+      : say`If you run this command again with --as ${label} within 36 days, the handler skips the events that it has already repeated. ${otherSubscribers}`,
     ...gaps,
   );
 }

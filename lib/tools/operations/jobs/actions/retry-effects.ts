@@ -50,7 +50,7 @@ function listNewRunEffects(job: JobRow, details: RetryDetails): readonly Text[] 
     ...listSkippedWork(kept, from),
     describeOldNotifications(job),
     hasNewInput &&
-      say`The new input doesn't change any idempotency key, so a service that has already seen a key may ignore the new values, and repeat its old answer.`,
+      say`A step that keeps its name keeps its idempotency key, so a service may ignore the new input and repeat its old answer. But if the new input changes a step's name, that step can run again with a new key, and charge a customer twice.`,
     savedErrors.length > 0 &&
       say`The job's code gets the saved error or timeout of ${listParts(nameCalls(savedErrors).map(code))} again.`,
     say`The job runs again with ${hasNewInput ? 'the new' : 'the same'} input, and gets all its attempts back.`,
