@@ -123,10 +123,14 @@ async function readMessageGroup(
   // For a message that an operator has skipped, `describeFailingMessage` normally ends by saying when the message will
   // become a dead letter. "Until then" refers to that moment.
   const outlook = message.isSkipped ? 'until then' : `until this message succeeds or ${end}`;
+  const blockEnds =
+    isBlocking &&
+    !message.isSkipped &&
+    " But a block doesn't last forever, because the message eventually moves to the dead-letter queue.";
   const cause: Cause = {
     kind: isBlocking ? 'failed' : 'retry',
     title: say`Its first message has been failing since ${time(since)}`,
-    detail: say`It ${describeFailingMessage(message, source.backend.clock.now(), isPaused)} The later messages of the group wait ${outlook}.`,
+    detail: say`It ${describeFailingMessage(message, source.backend.clock.now(), isPaused)} The later messages of the group wait ${outlook}.${blockEnds}`,
     offers: [],
     message,
   };

@@ -1,9 +1,11 @@
 import { useState } from 'preact/hooks';
+import { escapeControlCharacters } from '../../../../core/values/control-characters.ts';
+import type { SavedBody } from '../../../../queues/failure-rows.ts';
 import type { FailingMessageView } from '../../../operations/queues/views.ts';
 import { code, say } from '../../../operations/text.ts';
 import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
-import { Card } from '../components/card.tsx';
+import { Card, Heading } from '../components/card.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { Revealed } from '../job/data-access.tsx';
@@ -11,9 +13,9 @@ import { StackTrace } from '../job/stack-trace.tsx';
 import { useSource } from '../shell/source.ts';
 import { usePoll } from '../use-poll.ts';
 
-/** Shows why a message fails. On a deployment, the error is read only after a click. */
+/** Shows a message's error, and its body if it blocks its group. On a deployment, they are read only after a click. */
 export function ErrorCard({ message }: { message: FailingMessageView }) {
-  const { queue, id, requestId } = message;
+  const { queue, id, requestId, isBlocking } = message;
   const [isRevealed, setRevealed] = useState(!useSource().isDataHidden);
   const poll = usePoll(isRevealed ? id : undefined, () =>
     readBody(api['message-error'].$get({ query: { queue, id } })),
@@ -21,16 +23,27 @@ export function ErrorCard({ message }: { message: FailingMessageView }) {
   const access = { ...poll, reveal: isRevealed ? undefined : () => setRevealed(true) };
   const note = requestId && <Sentence text={say`Request id ${code(requestId)}`} />;
   const toQueue = <a href={toAddress({ kind: 'queue', name: queue })}>Open queue</a>;
+  const label = isBlocking ? 'Show failure, stack trace and body' : 'Show failure and stack trace';
   return (
     <Card title="Last error" note={note} end={toQueue}>
-      <Revealed access={access} label="Show failure and stack trace">
+      <Revealed access={access} label={label}>
         {(error) => (
           <>
             {error && <FailureMessage failure={error.failure} />}
             {error?.stack && <StackTrace stack={error.stack} />}
+            {error?.body && <Body {...error.body} />}
           </>
         )}
       </Revealed>
     </Card>
+  );
+}
+
+function Body({ text, isCut }: SavedBody) {
+  return (
+    <>
+      <Heading title="Message body" note={isCut && 'Cut after the first 4 KB'} />
+      <pre>{text.split('\n').map(escapeControlCharacters).join('\n')}</pre>
+    </>
   );
 }
