@@ -92,6 +92,26 @@ describe('after a bad deployment', () => {
     await page.unrouteAll({ behavior: 'wait' });
   });
 
+  it('the body of a blocking message is shown after a click, as text', async () => {
+    const { local, webhooks, openConsole } = startBadDeployment();
+    const body = { note: '<img src=x onerror=alert(1)>\u202e', padding: 'x'.repeat(1_000_000) };
+    await local.queue(webhooks).send(body as never, { group: 'cust-2' });
+    await local.clock.advance(minutes(1));
+    const page = await openConsole();
+
+    await page.getByRole('link', { name: 'Open group' }).click();
+    const reveal = page.getByRole('button', { name: 'Show failure, stack trace and body' });
+    await reveal.waitFor();
+    expect(await page.content()).not.toContain('onerror');
+    await reveal.click();
+
+    await page.getByText('Cut after the first 4 KB').waitFor();
+    expect(await page.locator('main pre').last().textContent()).toMatch(
+      /^\{"note":"<img src=x onerror=alert\(1\)>\\u202e","padding":"x+ …$/,
+    );
+    expect(await page.locator('main img').count()).toBe(0);
+  });
+
   it('the message that blocks a group can be retried now, and skipped', async () => {
     const { local, webhooks, deployment, openConsole } = startBadDeployment();
     for (const body of ['bad', 'next']) await local.queue(webhooks).send(body, { group: 'cust-2' });
