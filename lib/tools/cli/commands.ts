@@ -8,9 +8,11 @@ import { parseArgs } from 'node:util';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 import { completeCommands } from '../operations/action.ts';
+import { say, type Text } from '../operations/text.ts';
 import type { Command, Option, Shell } from './command.ts';
 import { reportError, usageError } from './errors.ts';
-import { alignColumns, joinParagraphs } from './format.ts';
+import { formatFields, joinParagraphs, wrapText } from './format.ts';
+import { formatHints } from './hints.ts';
 
 /** What `lanekeeper --help` prints. Each command's own help also takes its one-line summary from this text. */
 const usage = `Usage: lanekeeper COMMAND [NAME] [KEY] [OPTIONS]
@@ -106,7 +108,7 @@ export const commands = Object.entries(loaders).map(([name, load]) => ({ name, l
 type RepeatedOptions = Pick<Shell, 'commandOptions' | 'configPath'>;
 
 /** The part of a `Shell` that the process provides. `runCommand` adds the rest after it has parsed the options. */
-type Host = Omit<Shell, 'printResult' | 'printList' | keyof RepeatedOptions>;
+type Host = Omit<Shell, 'printResult' | 'printList' | 'logHints' | keyof RepeatedOptions>;
 
 /** Runs the command that `argv` starts with. Returns the exit code: 0 for success, 1 for failure, 2 for wrong usage. */
 export async function runCommand(argv: readonly string[], rawShell: Host): Promise<number> {
@@ -182,7 +184,16 @@ function addPrinters(host: Host, asJson: boolean): Omit<Shell, keyof RepeatedOpt
   const printList: Shell['printList'] = (items, lines) => {
     for (const line of asJson ? items.map((item) => JSON.stringify(item)) : lines) host.print(line);
   };
-  return { ...host, printList, printResult: (result, lines) => printList([result], lines) };
+  const logHints: Shell['logHints'] = (hints) => {
+    if (asJson || hints.length === 0) return;
+    for (const line of ['', ...formatHints(hints, host.columns)]) host.log(line);
+  };
+  return {
+    ...host,
+    printList,
+    printResult: (result, lines) => printList([result], lines),
+    logHints,
+  };
 }
 
 /**
@@ -195,9 +206,12 @@ function listCommands(argv: readonly string[], shell: Host, wantsHelp: boolean):
   const subcommands = findUsageLines(first);
   const all = usage.replaceAll('  lanekeeper ', () => `  ${shell.program} `).split('\n');
   const list = [
-    ...(subcommands.length > 0 ? subcommands : all),
+    ...(subcommands.length > 0 ? subcommands : all).flatMap((line) => wrapUsageLine(line, shell)),
     '',
-    `"${shell.program} COMMAND --help" shows the options of a command, and "--version" the version.`,
+    ...wrapText(
+      `"${shell.program} COMMAND --help" shows the options of a command, and "--version" the version.`,
+      shell.columns,
+    ),
   ];
   if (first === 'help' || (subcommands.length > 0 && wantsHelp)) {
     for (const line of list) shell.print(line);
@@ -216,28 +230,43 @@ function findUsageLines(words: string): readonly string[] {
   return list.split('\n').filter((line) => line.startsWith(`  ${words} `));
 }
 
-function formatHelp({ program }: Host, name: string, command: Command): readonly string[] {
+/** Wraps the summary in a line of `usage`, which follows the command's name after two or more spaces. */
+function wrapUsageLine(line: string, { columns }: Host): readonly string[] {
+  const [, name, summary] = /^( {2}\S.*? {2,})(.+)/.exec(line) ?? [];
+  return summary === undefined ? [line] : wrapText(summary, columns, name);
+}
+
+function formatHelp({ program, columns }: Host, name: string, command: Command): readonly string[] {
   // In a line of `usage`, two or more spaces separate the command's name from its summary.
   const summary = findUsageLines(name)[0]?.split(/ {2,}/).at(-1) ?? '';
   const { arguments: args, options, notes, examples = [] } = command;
   const rows = Object.entries(options).map(([flag, option]) => formatOption(flag, option));
-  if (args !== undefined) rows.unshift([args.usage, args.help]);
+  if (args !== undefined) rows.unshift([`  ${args.usage}`, say`${args.help}`]);
   return joinParagraphs([
-    [`lanekeeper ${name}${args ? ` ${args.usage}` : ''}: ${summary}`],
-    alignColumns(rows).map((row) => `  ${row}`),
-    // Where the notes quote a command, make it begin the way the user runs lanekeeper, for example with `npx`.
-    notes ? completeCommands({ program }, notes).split('\n') : [],
+    wrapText(`lanekeeper ${name}${args ? ` ${args.usage}` : ''}: ${summary}`, columns),
+    formatFields(rows, columns),
+    ...(notes?.split('\n\n') ?? []).map((note) => formatNote(note, program, columns)),
     examples.length > 0
       ? ['Examples:', ...examples.map((end) => `  ${program} ${name} ${end}`)]
       : [],
   ]);
 }
 
-function formatOption(flag: string, option: Option): readonly [usage: string, help: string] {
+/**
+ * Returns the lines of one paragraph of a command's notes. Where the paragraph quotes a command, we make that command
+ * begin the way the user runs lanekeeper, for example with `npx`. The longer lines then have to be wrapped again.
+ */
+function formatNote(note: string, program: string, columns: number | undefined): readonly string[] {
+  const completed = completeCommands({ program }, note);
+  if (completed === note || columns === undefined) return completed.split('\n');
+  return wrapText(completed.replaceAll('\n', ' '), Math.min(columns, 80));
+}
+
+function formatOption(flag: string, option: Option): readonly [usage: string, help: Text] {
   if (option.type === 'boolean')
-    return [option.default ? `--no-${flag}` : `--${flag}`, option.help];
+    return [option.default ? `  --no-${flag}` : `  --${flag}`, say`${option.help}`];
   const suffix = option.default === undefined ? '' : ` (default: ${option.default})`;
-  return [`--${flag} ${option.value}`, `${option.help}${suffix}`];
+  return [`  --${flag} ${option.value}`, say`${option.help}${suffix}`];
 }
 
 function parseOptions({ options }: Command, args: string[]) {

@@ -56,6 +56,6 @@ describe('the output', () => {
       { a: 0, long: 'y' },
     ];
 
-    expect(formatTable(rows)).toEqual(['A         LONG', 'wide one', '0         y']);
+    expect(formatTable(rows, undefined)).toEqual(['A         LONG', 'wide one', '0         y']);
   });
 });

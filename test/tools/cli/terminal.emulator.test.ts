@@ -36,7 +36,7 @@ describe('control characters', () => {
   });
 
   it('do not shift the columns of a table', () => {
-    expect(formatTable([{ a: '\t', b: 1 }])).toEqual(['A       B', '\\u0009  1']);
+    expect(formatTable([{ a: '\t', b: 1 }], undefined)).toEqual(['A       B', '\\u0009  1']);
   });
 
   it('are escaped in the log lines that the workers of "lanekeeper dev" print', () => {

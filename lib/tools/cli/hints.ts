@@ -1,0 +1,44 @@
+/*
+ * A view of trouble ends with *hints*, which lead the operator to the next command. An operator may paste that command
+ * without reading its help. So a hint never contains `--yes`, `--force` or `--from`, and it repeats the warnings that the
+ * command itself won't show.
+ */
+
+import type { Offer } from '../operations/jobs/actions/requests.ts';
+import type { JobSummary } from '../operations/jobs/views.ts';
+import { wrapText } from './format.ts';
+
+export interface Hint {
+  /** Says when to run the command, or where to read on if there is no safe command. */
+  readonly text: string;
+  /** The result of `formatCommand`. */
+  readonly command?: string;
+}
+
+export function formatHints(
+  hints: readonly Hint[],
+  columns: number | undefined,
+): readonly string[] {
+  return hints.flatMap(({ text, command }) => [
+    ...wrapText(text, columns),
+    ...(command ? [`  $ ${command}`] : []),
+  ]);
+}
+
+/**
+ * Suggests `command`, a plain retry of a job that has failed or waits for its next attempt.
+ *
+ * @param offers - the actions that the job accepts
+ */
+export function suggestRetry(job: JobSummary, offers: readonly Offer[], command: string): Hint {
+  const acceptsPlainRetry = offers.some((offer) => offer.kind === 'retry' && !offer.force);
+  if (!acceptsPlainRetry)
+    return { text: `A plain retry can't repair this job. See the guide "Repair failed jobs".` };
+  if (job.reason === 'retry')
+    return { text: "To start the job's next attempt without its delay:", command };
+  // A plain retry acts without asking, so this is the last chance to warn the operator.
+  return {
+    text: "Don't retry the job if its work was undone, for example by a refund. If its failed request may have taken effect, first check whether it did, because the other service may have forgotten the idempotency key. To retry the job after you have fixed the cause:",
+    command,
+  };
+}

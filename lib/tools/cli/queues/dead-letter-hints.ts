@@ -1,0 +1,54 @@
+// Suggests the commands that follow `lanekeeper dead-letters list`.
+
+import { formatCommand } from '../../operations/action.ts';
+import type { Source } from '../../operations/source.ts';
+import type { Hint } from '../hints.ts';
+
+type Filters = {
+  readonly [Flag in 'id' | 'group' | 'error' | 'since' | 'until']?: string | undefined;
+};
+
+interface ListedDeadLetter {
+  readonly id: string;
+  readonly error: string;
+  readonly message: string;
+}
+
+/**
+ * The redrive gets the filters as they were typed, so that it sends back what the operator has looked at. It doesn't get
+ * `--limit`, because redriving only a part of a group can break the group's order.
+ */
+export function suggestRepair(
+  source: Source,
+  queue: string,
+  { id, group, error, since, until }: Filters,
+  letters: readonly ListedDeadLetter[],
+): readonly Hint[] {
+  const [first] = letters;
+  if (first === undefined) return [];
+  const format = (verb: string, filters: Filters) =>
+    formatCommand(source, `dead-letters ${verb}`, [queue], filters);
+  const subject = id === undefined ? 'all matching dead letters' : 'the dead letter';
+  const redrive = {
+    text: `${warnOfInvalidBodies(letters)}To send ${subject} back after you have fixed the cause:`,
+    command: format('redrive', { id, group, error, since, until }),
+  };
+  if (id !== undefined)
+    return [redrive, { text: 'To delete the dead letter:', command: format('purge', { id }) }];
+  const show = format('list', { id: first.id });
+  return [{ text: 'To see a dead letter with its body:', command: show }, redrive];
+}
+
+/** Returns a sentence that ends with a space, or an empty string. */
+function warnOfInvalidBodies(letters: readonly ListedDeadLetter[]): string {
+  // If an operator has skipped a message, its error is `skipped`, and the message's own error is part of the text.
+  const errors = letters.map(({ error, message }) =>
+    error === 'skipped' ? /Its error: ([\w-]+)/.exec(message)?.[1] : error,
+  );
+  if (errors.includes('body-invalid'))
+    return "If a body didn't match the schema, a redrive helps only after the schema has changed. ";
+  const parseErrors = ['body-not-json', 'body-not-wrapped', 'body-unreadable'];
+  if (parseErrors.some((code) => errors.includes(code)))
+    return "If a body couldn't be parsed, a redrive helps only after you have deployed code that accepts it. ";
+  return '';
+}

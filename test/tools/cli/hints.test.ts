@@ -1,0 +1,190 @@
+import { describe, expect, it } from 'vitest';
+import { ada, awkwardKey, startOnCall } from './on-call.ts';
+
+type OnCall = ReturnType<typeof startOnCall>;
+
+/** Begins with `status`, and then pastes the printed command that matches each step. Returns the last output. */
+async function follow({ paste }: OnCall, ...steps: readonly string[]) {
+  let output = await paste('lanekeeper status');
+  for (const step of steps) {
+    const command = output.commands.find((each) => each.startsWith(`lanekeeper ${step} `));
+    expect(command, `${step} in ${output.stdout}${output.stderr}`).toContain(' --stack shop');
+    expect(output.commands.join()).not.toMatch(/--(yes|force|from)/);
+    output = await paste(command ?? '');
+  }
+  return output;
+}
+
+/** Undoes the wrapping of sentences. */
+const unwrap = (text: string) => text.replaceAll(/\n(?! {2}\$)/g, ' ');
+
+const retryWarning =
+  /Don't retry the job if its work was undone, for example by a refund\. [^$]+ forgotten the idempotency key\. [^$.]+:\n {2}\$ lanekeeper (jobs|groups) retry/;
+
+describe('an operator who runs only the printed commands', () => {
+  it('retries the message that blocks a group, so that the group keeps its order', async () => {
+    const onCall = startOnCall();
+    const { local, results, world, settle } = onCall;
+    for (const body of ['first', 'second']) await local.queue(results).send(body, { group: ada });
+    await settle();
+    world.isFixed = true;
+
+    await follow(onCall, 'groups show', 'groups retry');
+
+    expect(world.done).toEqual(['first', 'second']);
+    expect((await follow(onCall)).code).toBe(0);
+  });
+
+  it('skips a malformed message, learns that a redrive would not help, and purges it', async () => {
+    const onCall = startOnCall();
+    const { local, results, world, settle } = onCall;
+    world.isFixed = true;
+    for (const body of [7, 'second'])
+      await local.queue(results).send(body as string, { group: ada });
+    await settle();
+
+    await follow(onCall, 'groups show', 'groups skip');
+    const { stderr } = await follow(onCall, 'dead-letters list', 'dead-letters list');
+    await follow(onCall, 'dead-letters list', 'dead-letters list', 'dead-letters purge');
+
+    expect(unwrap(stderr)).toContain('a redrive helps only after the schema has changed');
+    expect(world.done).toEqual(['second']);
+    expect((await follow(onCall)).code).toBe(0);
+  });
+
+  it('redrives a dead letter', async () => {
+    const onCall = startOnCall();
+    await onCall.local.queue(onCall.mail).send('welcome', { group: ada });
+    await onCall.settle();
+    onCall.world.isFixed = true;
+
+    await follow(onCall, 'dead-letters list', 'dead-letters redrive');
+
+    expect(onCall.world.done).toEqual(['welcome']);
+    expect((await follow(onCall)).code).toBe(0);
+  });
+
+  it.each([
+    ['retry', [awkwardKey]],
+    ['cancel', []],
+  ])('repairs a failed job with jobs %s', async (verb, done) => {
+    const onCall = startOnCall();
+    await onCall.local.jobs.submit(onCall.report, { key: awkwardKey, input: 'a' });
+    await onCall.settle();
+    onCall.world.isFixed = true;
+
+    await follow(onCall, 'jobs list', 'jobs show', `jobs ${verb}`);
+
+    expect(onCall.world.done).toEqual(done);
+    expect((await follow(onCall)).code).toBe(0);
+  });
+
+  it.each([
+    ['retry', ['first', 'second']],
+    ['skip', ['second']],
+  ])('frees a group of jobs whose id has a space and quotes with groups %s', async (verb, done) => {
+    const onCall = startOnCall();
+    const { local, payout, world, settle } = onCall;
+    for (const key of ['first', 'second'])
+      await local.jobs.submit(payout, { key, input: awkwardKey });
+    await settle();
+    world.isFixed = true;
+
+    await follow(onCall, 'groups show', `groups ${verb}`);
+
+    expect(world.done).toEqual(done);
+    expect((await follow(onCall)).code).toBe(0);
+  });
+
+  it('is led from a failed parent to its child, whose key is generated', async () => {
+    const onCall = startOnCall();
+    await onCall.local.jobs.submit(onCall.monthEnd, { key: 'may', input: 'a' });
+    await onCall.settle();
+    onCall.world.isFixed = true;
+
+    const [child = '', parent = ''] = (await onCall.paste('lanekeeper jobs show month-end may'))
+      .commands;
+    const [retryChild = ''] = (await onCall.paste(child)).commands;
+    for (const command of [retryChild, parent]) await onCall.paste(command);
+
+    expect(await onCall.local.jobs.get(onCall.monthEnd, 'may')).toMatchObject({
+      status: 'succeeded',
+    });
+  });
+});
+
+describe('the hints for a failed job', () => {
+  it.each(['jobs show payout a', 'groups show payout g'])(
+    'of %s warn directly above the retry, which does not ask',
+    async (line) => {
+      const { local, payout, settle, paste } = startOnCall();
+      await local.jobs.submit(payout, { key: 'a', input: 'g' });
+      await settle();
+
+      expect(unwrap((await paste(`lanekeeper ${line}`)).stdout)).toMatch(retryWarning);
+    },
+  );
+
+  it.each([
+    ['jobs show purchase a', 'To give up on the job:\n  $ lanekeeper jobs cancel'],
+    ['groups show purchase g', 'which cancels it:\n  $ lanekeeper groups skip'],
+  ])('of %s name the guide if a plain retry would be refused', async (line, giveUp) => {
+    const { local, purchase, settle, paste } = startOnCall();
+    await local.jobs.submit(purchase, { key: 'a', input: 'g' });
+    await settle();
+
+    const { stdout, commands } = await paste(`lanekeeper ${line}`);
+
+    expect((await paste('lanekeeper jobs retry purchase a')).code).toBe(1);
+    expect(commands.join()).not.toContain(' retry ');
+    expect(stdout).toContain('See the guide "Repair failed jobs".');
+    expect(stdout).toContain(giveUp);
+  });
+});
+
+describe('hints', () => {
+  const lists = ['jobs list payout', 'dead-letters list mail'];
+  const views = ['jobs show payout a', 'groups show payout g', 'groups show results g'];
+
+  async function startWithWork(isFixed: boolean) {
+    const onCall = startOnCall();
+    const { local, payout, mail, results } = onCall;
+    onCall.world.isFixed = isFixed;
+    await local.jobs.submit(payout, { key: 'a', input: 'g' });
+    for (const queue of [mail, results]) await local.queue(queue).send('a', { group: 'g' });
+    await onCall.settle();
+    return onCall;
+  }
+
+  it.each(lists)('of %s stay out of a pipeline', async (line) => {
+    const { stdout, stderr } = await (await startWithWork(false)).paste(`lanekeeper ${line}`);
+
+    expect(stdout).not.toContain('lanekeeper');
+    expect(stderr).toContain('  $ lanekeeper');
+  });
+
+  it.each([...lists, ...views])('of %s stay out of --json', async (line) => {
+    const { stdout, stderr } = await (await startWithWork(false)).paste(
+      `lanekeeper ${line} --json`,
+    );
+
+    expect(stdout).toMatch(/^\{.*\}\n$/);
+    expect(stdout).not.toContain('--stack');
+    expect(stderr).toBe('');
+  });
+
+  it.each([...lists, ...views])('are missing from %s if nothing is wrong', async (line) => {
+    const { commands, code } = await (await startWithWork(true)).paste(`lanekeeper ${line}`);
+
+    expect({ commands, code }).toEqual({ commands: [], code: 0 });
+  });
+
+  it('repeat the filters of a list for the redrive, but not its limit', async () => {
+    const { paste } = await startWithWork(false);
+    const filters = '--group g --error broken --since 2h';
+
+    const { commands } = await paste(`lanekeeper dead-letters list mail --limit 1 ${filters}`);
+
+    expect(commands.at(-1)).toBe(`lanekeeper dead-letters redrive mail ${filters} --stack shop`);
+  });
+});
