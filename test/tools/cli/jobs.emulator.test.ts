@@ -167,7 +167,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     expect((await lanekeeper('jobs', 'retry', id)).stdout).toContain('Only a retry by force');
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'running', generation: 1 });
 
-    expect((await lanekeeper('jobs', 'retry', id, '--force')).code).toBe(0);
+    expect((await lanekeeper('jobs', 'retry', id, '--force', '--yes')).code).toBe(0);
     await reconcileStoredJob(backend, id);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'queued', generation: 2 });
   });

@@ -1,8 +1,9 @@
 // What `jobs cancel` and `jobs retry` tell an operator about a job that is running, or that starts during the question.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { minutes } from '../../../lib/index.ts';
 import { createCli } from '../../support/cli.ts';
-import { startProject } from '../operations/project.ts';
+import { payout, startProject } from '../operations/project.ts';
 
 describe('the warning that the code of a running job can overlap with the next job', () => {
   it.each([
@@ -19,5 +20,50 @@ describe('the warning that the code of a running job can overlap with the next j
     expect(stdout.replaceAll('\n', ' ')).toMatch(
       /30 seconds to fire, and code that ignores the signal runs even longer.* overlap .* next job of the same group or limit/,
     );
+  });
+});
+
+describe('a forced retry of a running job', () => {
+  const line = 'jobs retry payout a --force';
+
+  it.each([
+    ['leaves the job with its worker after a no', 'n', 1],
+    ['restarts the job after a yes', 'y', 0],
+  ])('asks first, and %s', async (_, answer, exitCode) => {
+    const { source, submit, see } = startProject();
+    await submit('a', 'work');
+    const ask = vi.fn(async (_question: string) => answer);
+
+    const { code, stderr } = await createCli(source, ask)(line);
+
+    expect(ask.mock.calls).toEqual([['Retry payout a by force? [y/N] ']]);
+    expect(stderr).toContain('The job is taken away from its worker');
+    const isRestarted = (await see('a')).generation > 1;
+    expect([code, isRestarted]).toEqual([exitCode, answer === 'y']);
+  });
+
+  it('needs --yes in a script', async () => {
+    const { source, submit, see } = startProject();
+    await submit('a', 'work');
+
+    expect(await createCli(source)(line)).toMatchObject({ code: 1, stdout: '' });
+    expect(await see('a')).toMatchObject({ status: 'running', generation: 1 });
+    expect(await createCli(source)(`${line} --yes`)).toMatchObject({ code: 0 });
+  });
+
+  it('spares a new attempt that somebody else has started during the question', async () => {
+    const { source, submit, see, local } = startProject();
+    await submit('a', 'work');
+    const ask = async () => {
+      await local.jobs.retry(payout, 'a', { force: true });
+      await local.clock.advance(minutes(2));
+      expect(await see('a')).toMatchObject({ status: 'running', generation: 3 });
+      return 'y';
+    };
+
+    const { code, stdout } = await createCli(source, ask)(line);
+
+    expect([code, stdout]).toEqual([1, expect.stringContaining('it is running again')]);
+    expect(await see('a')).toMatchObject({ status: 'running', generation: 3 });
   });
 });
