@@ -67,3 +67,9 @@ describe('a forced retry of a running job', () => {
     expect(await see('a')).toMatchObject({ status: 'running', generation: 3 });
   });
 });
+
+it('warns in the help of jobs retry that a failed request can take effect twice', async () => {
+  const { stdout } = await createCli(startProject().source)('jobs retry --help');
+
+  expect(stdout).toContain("may have forgotten the request's idempotency key");
+});
