@@ -70,9 +70,11 @@ export function joinSentences(...sentences: readonly (Text | undefined | false)[
   return say`${present.flatMap((sentence, i) => (i === 0 ? sentence : [' ', ...sentence]))}`;
 }
 
-/** For example `a, b and c`, or `a, b, c and 4 more`. */
-export function listParts(parts: readonly TextPart[], word: 'and' | 'or' = 'and'): Text {
-  const shown = parts.length > 4 ? [...parts.slice(0, 3), `${parts.length - 3} more`] : parts;
+/** For example `a, b and c`, or `a, b, c and 4 more` if there are more than `max` parts. */
+export function listParts(parts: readonly TextPart[], word: 'and' | 'or' = 'and', max = 4): Text {
+  const kept = max - 1;
+  const shown =
+    parts.length > max ? [...parts.slice(0, kept), `${parts.length - kept} more`] : parts;
   const getSeparator = (i: number) => (i === shown.length - 1 ? ` ${word} ` : ', ');
   return say`${shown.flatMap((part, i) => (i === 0 ? [part] : [getSeparator(i), part]))}`;
 }

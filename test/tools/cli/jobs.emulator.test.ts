@@ -151,7 +151,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const force = await lanekeeper('jobs', 'cancel', id, '--force', '--yes');
 
     expect(request.stdout).toBe(
-      "count force: The job's worker is asked to stop. To cancel the job without waiting for its worker, cancel it by force.\n",
+      "count force: The job's worker is asked to stop, but the job may still do more work, or even succeed. To cancel the job without waiting for its worker, cancel it by force.\n",
     );
     expect([request.code, force.code, force.stdout]).toEqual([
       0,

@@ -1,7 +1,8 @@
 // What `jobs cancel` and `jobs retry` tell an operator about a job that is running, or that starts during the question.
 
+import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { minutes } from '../../../lib/index.ts';
+import { defineJob, hours, minutes } from '../../../lib/index.ts';
 import { createCli } from '../../support/cli.ts';
 import { payout, startProject } from '../operations/project.ts';
 
@@ -72,4 +73,45 @@ it('warns in the help of jobs retry that a failed request can take effect twice'
   const { stdout } = await createCli(startProject().source)('jobs retry --help');
 
   expect(stdout).toContain("may have forgotten the request's idempotency key");
+});
+
+describe('the result of jobs cancel', () => {
+  const saved = `The job's step "reserve" is saved, and the cancellation itself doesn't undo that work.`;
+
+  it.each([
+    ['is sleeping', 'sleep', `The job is cancelled. ${saved}\n`],
+    ['is still running', 'work', `may still do more work, or even succeed. ${saved} To cancel`],
+  ] as const)(
+    'names the step of a job that has started during the question and %s',
+    async (_, plan, result) => {
+      const { source, submit, local } = startProject();
+      await submit('a', plan, { startAt: new Date(local.clock.now() + minutes(1)) });
+      const ask = () => local.clock.advance(minutes(3)).then(() => 'y');
+
+      const { code, stdout, stderr } = await createCli(source, ask)('jobs cancel payout a');
+
+      expect(stderr).not.toContain('reserve');
+      expect([code, stdout]).toEqual([0, expect.stringContaining(result)]);
+    },
+  );
+
+  it('also names the latest steps, which the preview only counts', async () => {
+    const order = defineJob({
+      name: 'order',
+      input: v.null(),
+      async run(job) {
+        for (const name of ['check', 'price', 'reserve', 'pack', 'charge'])
+          await job.step(name, () => null);
+        await job.sleep('cool-off', hours(3));
+      },
+    });
+    const { source, local, settle } = startProject({ jobs: [order] });
+    await local.jobs.submit(order, { key: 'a', input: null });
+    await settle();
+
+    const { stdout, stderr } = await createCli(source)('jobs cancel order a --yes');
+
+    expect(stderr).toContain('and 2 more are saved');
+    expect(stdout).toContain('"charge"');
+  });
 });

@@ -144,7 +144,10 @@ describe('lanekeeper groups', () => {
       /^Group ada of payout is blocked.*"iban-rejected".*\nstuck +ada +failed.*\nnext +ada +waiting/s,
     );
     expect(retried).toMatchObject({ status: 'failed', generation: 3 });
-    expect(skip).toMatchObject({ code: 0, stdout: 'payout stuck: The job is cancelled.\n' });
+    expect(skip).toMatchObject({
+      code: 0,
+      stdout: `payout stuck: The job is cancelled. The job's step "reserve" is saved, and the cancellation itself doesn't undo that work.\n`,
+    });
     expect(await see('next')).toMatchObject({ status: 'succeeded' });
   });
 
