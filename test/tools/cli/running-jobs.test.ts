@@ -115,3 +115,16 @@ describe('the result of jobs cancel', () => {
     expect(stdout).toContain('"charge"');
   });
 });
+
+describe('a cancellation of many jobs', () => {
+  it('says how many of them were running, and may still succeed', async () => {
+    const { source, submit } = startProject();
+    for (const key of ['a', 'b']) await submit(key, 'work');
+
+    const { stdout } = await createCli(source)('jobs cancel payout --group ada --yes');
+
+    expect(stdout).toBe(
+      'Cancelled 2 of 2 jobs. That includes 1 running job that was only asked to stop, and may still succeed.\n',
+    );
+  });
+});
