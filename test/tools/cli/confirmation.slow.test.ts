@@ -285,7 +285,9 @@ describe('the preview of a redrive or a purge', () => {
     expect(splitLines(stderr).slice(-5, -2)).toEqual([
       expect.stringContaining('up to 5 matching dead letters of accounts'),
       '- A dead letter matches if it is in the group "ada" and failed with "TypeError" and failed after 2026-01-01T00:00:00.000Z.',
-      expect.stringContaining('has 1 message, so expect at most that many'),
+      expect.stringContaining(
+        "has 1 message. If SQS itself moves more of the queue's current messages there in the meantime, those that match are included too.",
+      ),
     ]);
   });
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { fifoHandler, hours } from '../../../lib/index.ts';
 import {
   applyQueueAction,
   previewQueueAction,
@@ -7,6 +8,7 @@ import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-lette
 import { removeDeadLetters } from '../../../lib/tools/operations/queues/redrive.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
 import { createCli, splitLines } from '../../support/cli.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 import { shareDeadLetterQueue, startShop } from './queue-shop.ts';
 
 type Shop = ReturnType<typeof startShop>;
@@ -166,6 +168,23 @@ describe('a purge', () => {
     await applyQueueAction(shop.source, action);
     expect(listBodies(shop)).toEqual(['B1']);
   });
+
+  it('says that it includes the messages that SQS moves during the question, as it does', async () => {
+    const handle = () => Promise.reject(new TypeError('a bug'));
+    const handlers = { 'meters.fifo': fifoHandler({ parse: String, handle, observe() {} }) };
+    const { local, source } = startLocalSource({ handlers, maxReceiveCount: 2 });
+    await using _ = local;
+    const queue = local.queue('meters.fifo');
+    await queue.send(1, { group: 'a' });
+    await local.clock.advance(hours(1));
+    for (const group of ['b', 'c']) await queue.send(2, { group });
+    const ask = () => local.clock.advance(hours(1)).then(() => 'y');
+
+    const { stderr } = await createCli(source, ask)('dead-letters purge meters.fifo --all');
+
+    expect(stderr).toMatch(/has 1 message\. If SQS itself moves more .* they are included too\./);
+    expect(splitLines(stderr).at(-1)).toBe('deleted 3 dead letters');
+  });
 });
 
 describe('the dead letters of another queue', () => {
@@ -271,7 +290,7 @@ describe('a preview for 14 dead letters of one group, of which SQS shows ten', (
 
     expect(effects.map(formatText)).toEqual([
       "This permanently deletes all dead letters of mails. You can't undo that.",
-      'SQS estimates that the whole dead-letter queue has 14 messages, so expect at most that many.',
+      "SQS estimates that the whole dead-letter queue has 14 messages. If SQS itself moves more of the queue's current messages there in the meantime, they are included too.",
       'If the dead-letter queue is shared, messages from other queues are left alone, except those that do not name their queue.',
     ]);
   });
