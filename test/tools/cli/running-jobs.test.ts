@@ -43,6 +43,17 @@ describe('a forced retry of a running job', () => {
     expect([code, isRestarted]).toEqual([exitCode, answer === 'y']);
   });
 
+  it('warns of the overlap if it only completes a cancellation', async () => {
+    const { source, submit, see, local } = startProject();
+    await submit('a', 'work');
+    await local.jobs.cancel(payout, 'a');
+
+    const { stdout } = await createCli(source)(line);
+
+    expect(stdout).toMatch(/The job ends as cancelled.* ignores the signal runs even longer/);
+    expect(await see('a')).toMatchObject({ status: 'cancelled' });
+  });
+
   it('needs --yes in a script', async () => {
     const { source, submit, see } = startProject();
     await submit('a', 'work');
