@@ -176,7 +176,7 @@ describe('a table with its own keys', () => {
 
 it.each([
   [{ name: 'jobs' }, 'other than jobs, messages, got "jobs"'],
-  [{ item: undefined }, 'item of table "shop" must be a Standard Schema'],
+  [{ item: undefined }, 'the setting "item" of table "shop" must be a Standard Schema'],
   [{ partitionKey: 7 }, 'partitionKey of table "shop" must be the name of a string attribute'],
   [{ sortKey: { name: 'SK', type: 'S' } }, 'got {"name":"SK","type":"S"}'],
   [{ sortKey: shop.partitionKey }, 'got ["PK","PK","expiresAt"]'],

@@ -38,7 +38,7 @@ function convertComparisons(
 ): readonly StoreCondition[] {
   if (!hasFields(comparisons))
     throw invalid(
-      "needs 'exists', 'absent', comparisons such as { balance: { gte: 1 } }, or a list of comparisons as when. Leave when out if there is no condition",
+      `has an invalid "when". Use 'exists', 'absent', comparisons such as { balance: { gte: 1 } }, or a list of comparisons. Leave "when" out if there is no condition`,
     );
   return Object.entries(comparisons).flatMap(([field, comparison]) => {
     if (!hasFields(comparison))

@@ -45,7 +45,7 @@ export function defineTable<
   checkSettingNames<object>(`table "${name}"`, settings, settingNames);
   if (!isSchema(item))
     throw settingFailure(
-      `item of table "${name}" must be a Standard Schema of its rows, got ${typeof item}`,
+      `the setting "item" of table "${name}" must be a Standard Schema that describes a row, got ${typeof item}`,
     );
   const keys = {
     partitionKey: resolveKey(`partitionKey of table "${name}"`, partitionKey),
@@ -54,7 +54,7 @@ export function defineTable<
   const names = [...listKeyAttributes(keys).map((key) => key.name), timeToLiveAttribute];
   if (!isText(timeToLiveAttribute) || new Set(names).size < names.length)
     throw settingFailure(
-      `the keys and the timeToLiveAttribute of table "${name}" must each have a name of their own, got ${JSON.stringify(names)}`,
+      `partitionKey, sortKey and timeToLiveAttribute of table "${name}" must name different attributes, got ${JSON.stringify(names)}`,
     );
   const table = { kind: 'table', name, item, ...keys, timeToLiveAttribute };
   const readOnly = { ...table, access: 'read' };

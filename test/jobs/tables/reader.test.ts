@@ -128,7 +128,10 @@ describe('a read', () => {
   });
 
   it.each<[string, () => unknown]>([
-    ['above 0 as limit, got {"limit":0}', () => tables.query(entries, ada, { limit: 0 })],
+    [
+      '"limit" must be a whole number above 0, got {"limit":0}',
+      () => tables.query(entries, ada, { limit: 0 }),
+    ],
     ['got {"limit":"20"}', () => tables.query(entries, ada, { limit: '20' as never })],
     ['got {"descending":"no"}', () => tables.query(entries, ada, { descending: 'no' as never })],
     ['unknown setting "reverse"', () => tables.query(entries, ada, { reverse: true } as never)],
@@ -146,7 +149,7 @@ describe('a read', () => {
       () => tables.query(entries, { ...ada, n: { gte: '1' } } as never),
     ],
     [
-      "can't use beginsWith",
+      `can't combine "beginsWith"`,
       () => tables.query(entries, { ...ada, n: { beginsWith: 1 } } as never),
     ],
     ['one argument too many', () => Reflect.apply(tables.scan, tables, [entries, { limit: 1 }])],

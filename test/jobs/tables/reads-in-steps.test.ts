@@ -34,7 +34,9 @@ const put = (job: Ship, id = '0') =>
   job.commit('save', [{ put: orders, item: { id, status: 'shipped' } }]);
 
 describe('an unlisted attribute of a row that a step has read', () => {
-  const message = expect.stringMatching(/would erase "GSI1PK".*Use update.*retry from that step/);
+  const message = expect.stringMatching(
+    /would erase "GSI1PK".*Use "update".*retry the job from that step/,
+  );
   const failOnce = (job: Ship) =>
     job.step('call', ({ generation }) => {
       if (generation === 1) throw new Error('a passing fault');

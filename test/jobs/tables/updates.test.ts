@@ -142,7 +142,7 @@ describe('an update of an existing row', () => {
     const { error, requests } = await update(...each);
 
     expect(error).toMatchObject({ code: 'item-invalid', action: 'give-up' });
-    expect(error.message).toMatch(/adds -?1998.9999999999998 to "n".*Round it/);
+    expect(error.message).toMatch(/adds -?1998.9999999999998 to "n".*Round the amount/);
     expect(requests).toEqual([]);
   });
 

@@ -102,7 +102,7 @@ describe('a queue', () => {
 });
 
 it.each([
-  [invoice, 'uses of job "ship" must be a list'],
+  [invoice, 'the setting "uses" of job "ship" must be a list'],
   [
     ['invoice'],
     'uses[0] of job "ship" must be the result of defineTable, defineJob, declareJob or createPostgres, got the name "invoice"',
@@ -113,7 +113,7 @@ it.each([
   ],
   [
     [defineQueue({ name: 'mails', schema: z.null(), handle: async () => {} })],
-    'uses[0] of job "ship" is queue "mails", but uses takes no queues',
+    `uses[0] of job "ship" is queue "mails", but the setting "uses" can't list a queue`,
   ],
 ])('refuses a wrong uses (%#)', (uses, message) => {
   const settings = { name: 'ship', input: z.null(), uses: uses as never, run: async () => {} };

@@ -24,10 +24,13 @@ describe('a list of writes', () => {
     [withdrawal, 'job.commit needs an array of writes, got object'],
     [
       [withdrawal, undefined],
-      'writes[1] of job.commit needs exactly one of put, update, delete, check, submit',
+      'writes[1] of job.commit needs exactly one of the fields put, update, delete, check, submit',
     ],
     [[{ ...update, delete: accounts }], 'needs exactly one of'],
-    [[{ ...update, update: 'accounts' }], 'needs the result of defineTable as update, got string'],
+    [
+      [{ ...update, update: 'accounts' }],
+      'needs the result of defineTable in its field "update", got string',
+    ],
     [[{ ...update, sett: {} }], 'has the unknown setting "sett"'],
     [[{ ...update, set: { note: new Date() } }], 'set.note'],
     [[{ ...update, add: { balance: undefined } }], 'needs a number in each field of add'],
@@ -42,7 +45,7 @@ describe('a list of writes', () => {
       [{ ...update, set: { balance: '1' } }],
       "set of writes[0] of job.commit doesn't match the schema",
     ],
-    [[{ check: accounts, key: ada }], 'needs a condition as when'],
+    [[{ check: accounts, key: ada }], 'needs a condition in its field "when"'],
     [[withdrawal, update], 'two writes to the same row'],
     [[{ submit: plain, key: 'a', input: 1 }], 'the input of job "plain" is invalid'],
     [[{ submit: plain, key: 'a', input: null, when: 'absent' }], 'unknown setting "when"'],
@@ -51,10 +54,10 @@ describe('a list of writes', () => {
   });
 
   it.each([
-    [[], 'Leave when out'],
-    [{}, 'Leave when out'],
-    [[{}], 'Leave when out'],
-    ['present', "needs 'exists', 'absent'"],
+    [[], 'Leave "when" out'],
+    [{}, 'Leave "when" out'],
+    [[{}], 'Leave "when" out'],
+    ['present', `invalid "when". Use 'exists', 'absent'`],
     [{ balance: 100 }, 'a comparison such as { eq: … } in when.balance'],
     [{ balance: undefined }, 'in when.balance'],
     [{ balance: {} }, 'in when.balance'],
