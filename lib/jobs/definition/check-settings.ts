@@ -77,10 +77,12 @@ export function checkContract(settings: object): Contract {
   if (!isSchema(input))
     throw fatal(
       'job-input-invalid',
-      `input of job "${name}" must be a Standard Schema, got ${typeof input}`,
+      `the setting "input" of job "${name}" must be a Standard Schema, got ${typeof input}`,
     );
   if (output !== undefined && !isSchema(output))
-    throw settingFailure(`output of job "${name}" must be a Standard Schema, got ${typeof output}`);
+    throw settingFailure(
+      `the setting "output" of job "${name}" must be a Standard Schema, got ${typeof output}`,
+    );
   return settings as Contract;
 }
 
@@ -88,7 +90,7 @@ export function checkContract(settings: object): Contract {
 export function checkDeclaredCode(declaration: Partial<JobDefinition>, settings: object): void {
   if (declaration?.kind !== 'job' || declaration.run !== undefined)
     throw settingFailure(
-      `the first of two arguments of defineJob must be the result of declareJob, got ${declaration?.kind === 'job' ? `job "${declaration.name}", which has its code` : typeof declaration}`,
+      `defineJob(declaration, code) needs the result of declareJob as its first argument, got ${declaration?.kind === 'job' ? `job "${declaration.name}", which already comes from defineJob` : typeof declaration}`,
     );
   checkSettingNames<object>(`the code of job "${declaration.name}"`, settings, codeNames);
 }
@@ -100,7 +102,10 @@ export function checkCode(
   for (const [key, schedule] of Object.entries(schedules))
     checkSettingNames<object>(`job "${name}"`, schedule, scheduleSettingNames, `schedules.${key}.`);
   if (typeof run !== 'function')
-    throw fatal('job-code-invalid', `run of job "${name}" must be a function, got ${typeof run}`);
+    throw fatal(
+      'job-code-invalid',
+      `the setting "run" of job "${name}" must be a function, got ${typeof run}`,
+    );
 }
 
 function checkDefinedName(name: string): void {
@@ -127,7 +132,7 @@ export function checkRetention(
   if (Number.isFinite(retention) && retention >= durations.minRetention) return retention;
   const value = typeof retention === 'number' ? `${retention} ms` : JSON.stringify(retention);
   throw settingFailure(
-    `retention of job "${name}" must be at least days(1), got ${value}. Leave it out to keep jobs forever`,
+    `the setting "retention" of job "${name}" must be at least days(1), got ${value}. Leave it out to keep jobs forever`,
   );
 }
 

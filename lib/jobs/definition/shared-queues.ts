@@ -25,6 +25,6 @@ function checkSharedQueue(job: Job, name: string, jobs: readonly Job[]): void {
   const namesake = jobs.find((other) => other.name === name);
   if (namesake !== undefined && getQueueName(namesake) !== name)
     throw settingFailure(
-      `job "${job.name}" has the sharedQueue "${name}", but job "${name}" has "${getQueueName(namesake)}". Give both the same, or choose another name`,
+      `the sharedQueue "${name}" of job "${job.name}" has the same name as job "${name}", which uses a different queue, "${getQueueName(namesake)}". Rename the shared queue, or give both jobs the same sharedQueue`,
     );
 }

@@ -20,7 +20,7 @@ export function prepareEngine(backend: Backend): (lambdaContext: Context) => Pro
     if (!sender.knows(target))
       throw fatal(
         'target-missing',
-        `the relay and the timer need the queue or topic "${target}". Deploy with lanekeeper/infra, or add it to the targets of onAws`,
+        `this function has no address for lanekeeper's queue or topic "${target}". Deploy with lanekeeper/infra, which sets the address, or add it to the option "targets" of onAws`,
         { facts: { target } },
       );
   const observe = ignoreObserverErrors(backend.observe);

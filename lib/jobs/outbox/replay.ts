@@ -150,7 +150,7 @@ export async function prepareReplay(
   if (since >= until)
     throw fatal(
       'replay-invalid',
-      `since must be before until, got ${filter.since} and ${filter.until}`,
+      `"since" must be before "until", got ${filter.since} and ${filter.until}`,
     );
 
   const replay = createReplay(backend, settings);
@@ -171,15 +171,16 @@ function findInvalidArgument(
 ): string | undefined {
   if (job === undefined && group === undefined && since === undefined)
     return 'a replay needs a job, a group or a start time';
-  if (!(rate > 0)) return `rate must be a number of events per second above 0, got ${rate}`;
+  if (!(rate > 0))
+    return `the option "rate" must be a number of events per second above 0, got ${rate}`;
   if (consumers !== undefined && !isListOfNames(consumers))
-    return `for must be a list of consumer names, got ${JSON.stringify(consumers)}`;
+    return `the option "for" must be a list of consumer names, got ${JSON.stringify(consumers)}`;
   if (name === undefined) return undefined;
 
   if (!/^[\w.-]{1,64}$/.test(name))
     return `the name of a replay must have 1 to 64 letters, digits, dots, dashes or underscores, got ${JSON.stringify(name)}`;
   if (consumers === undefined)
-    return `as "${name}" would make every consumer process the events again. Use for to name those that should`;
+    return `the option "as" ("${name}") would make every consumer process the events again. Name the consumers that should do so in the option "for"`;
   return undefined;
 }
 
@@ -195,7 +196,7 @@ function parseReplayTime(name: string, text: string | undefined): number | undef
   if (time !== undefined) return time;
   throw fatal(
     'replay-invalid',
-    `${name} must be a time with a zone, such as "2026-12-01T13:00:00Z", got ${JSON.stringify(text)}`,
+    `the option "${name}" must be a time with a zone, such as "2026-12-01T13:00:00Z", got ${JSON.stringify(text)}`,
   );
 }
 
@@ -237,7 +238,7 @@ function checkEventCount(count: number): void {
   if (count <= maxEvents) return;
   throw fatal(
     'replay-invalid',
-    `more than ${maxEvents} events match, and none was sent. Replay them in parts, with since and until`,
+    `more than ${maxEvents} events match, and none was sent. Replay them in parts, with the options "since" and "until"`,
   );
 }
 

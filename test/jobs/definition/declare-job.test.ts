@@ -70,9 +70,15 @@ describe('a declared job', () => {
     [() => declareJob({ name: 'a', input: z.null(), run } as never), 'unknown setting "run"'],
     [() => declareJob({ name: 'a', input: z.null(), output: {} as never }), 'a Standard Schema'],
     [() => defineJob(ping, { run, group: String } as never), 'unknown setting "group"'],
-    [() => defineJob(ping, {} as never), 'run of job "ping" must be a function'],
-    [() => defineJob(defineJob(ping, { run }) as never, { run } as never), 'which has its code'],
-    [() => defineJob(undefined as never, { run } as never), 'result of declareJob, got undefined'],
+    [() => defineJob(ping, {} as never), 'the setting "run" of job "ping" must be a function'],
+    [
+      () => defineJob(defineJob(ping, { run }) as never, { run } as never),
+      'which already comes from defineJob',
+    ],
+    [
+      () => defineJob(undefined as never, { run } as never),
+      'result of declareJob as its first argument, got undefined',
+    ],
     [() => defineJob(ping as never), 'the declaration of job "ping" without its code'],
   ])('refuses a mistake of a caller without types (%#)', (define, message) => {
     expect(define).toThrow(message);

@@ -68,7 +68,10 @@ describe('jobs with a shared queue', () => {
 
   it.each([
     ['a b', 'sharedQueue of job "third" must have 1 to 64 letters'],
-    ['welcome', 'job "third" has the sharedQueue "welcome", but job "welcome" has "mail"'],
+    [
+      'welcome',
+      'the sharedQueue "welcome" of job "third" has the same name as job "welcome", which uses a different queue, "mail"',
+    ],
   ])('can’t call it "%s"', async (name, message) => {
     await expect(startLocal({ jobs: [...jobs, define('third', name)] })).rejects.toThrow(message);
   });

@@ -216,14 +216,19 @@ describe('a replay', () => {
       'an end before the start',
       { since: '2026-01-02T00:00:00Z', until: '2026-01-01T00:00:00Z' },
       {},
-      /since must be before until, got 2026-01-02/,
+      /"since" must be before "until", got 2026-01-02/,
     ],
-    ['a time without a zone', { since: '2026-01-02' }, {}, /since must be a time with a zone/],
+    ['a time without a zone', { since: '2026-01-02' }, {}, /"since" must be a time with a zone/],
     ['a rate of 0', { group: 'G' }, { rate: 0 }, /above 0, got 0/],
     ['an empty list of consumers', { group: 'G' }, { for: [] }, /consumer names, got \[\]/],
     ['a comma in a consumer’s name', { group: 'G' }, { for: ['x,y'] }, /got \["x,y"\]/],
     ['an empty name', { group: 'G' }, { for: ['x'], as: '' }, /name of a replay.*""/],
-    ['a name without consumers', { group: 'G' }, { as: 'a' }, /Use for to name those/],
+    [
+      'a name without consumers',
+      { group: 'G' },
+      { as: 'a' },
+      /Name the consumers .* in the option "for"/,
+    ],
   ])('rejects %s', async (_, filter, settings, message) => {
     await expect(replayEvents(createTestBackend(), filter as never, settings)).rejects.toThrow(
       message,

@@ -135,24 +135,27 @@ describe('a limit', () => {
   it.each<[unknown, string]>([
     [
       { rate: { count: 0, per: 1_000 } },
-      'limit.rate.count of job "call" must be an integer of at least 1 (to stop jobs, use "lanekeeper queues pause"), got 0',
+      'the setting "limit.rate.count" of job "call" must be an integer of at least 1 (to stop jobs, use "lanekeeper queues pause"), got 0',
     ],
     [
       { rate: { count: 1, per: 0 } },
-      'limit.rate.per of job "call" must be a duration above 0 and up to days(366), got 0',
+      'the setting "limit.rate.per" of job "call" must be a duration above 0 and up to days(366), got 0',
     ],
     [
       { concurrency: 101 },
-      'limit.concurrency of job "call" must be an integer from 1 to 100, got 101',
+      'the setting "limit.concurrency" of job "call" must be an integer from 1 to 100, got 101',
     ],
     [
       { concurrency: '3' },
-      'limit.concurrency of job "call" must be an integer from 1 to 100, got "3"',
+      'the setting "limit.concurrency" of job "call" must be an integer from 1 to 100, got "3"',
     ],
-    [{}, 'limit of job "call" must be an object with concurrency, rate or both, got {}'],
+    [
+      {},
+      'the setting "limit" of job "call" must be an object with "concurrency", "rate" or both, got {}',
+    ],
     [
       { concurrency: 1, name: 'a#b' },
-      'limit.name of job "call" must be 1 to 64 letters, digits and dashes, got "a#b"',
+      'the setting "limit.name" of job "call" must be 1 to 64 letters, digits and dashes, got "a#b"',
     ],
   ])('refuses the settings %j', (limit, message) => {
     expect(() => defineLimited(limit as LimitSettings<Task>)).toThrow(message);
