@@ -250,7 +250,7 @@ describe('erasing a job by its event', () => {
       () => local.jobs.erase(flaky, local.events(flaky)[0] as never),
       async () => local.jobs.erase(flaky, (await local.jobs.get(flaky, 'a')) as never),
     ])
-      await expect(erasing()).rejects.toThrow('needs a key, or the whole event.job');
+      await expect(erasing()).rejects.toThrow("Pass the job's key, or pass event.job unchanged");
   });
 });
 

@@ -56,6 +56,9 @@ export function decideErase(
   return { result: 'changed', transition: buildReplacement(strippedJob, { set }, now) };
 }
 
+const cancelAdvice =
+  'Cancel it first. If you have a consumer that cleans up after cancelled jobs, let that consumer finish before you erase the job';
+
 function requireErasable(job: JobRow): void {
   const { id, status, published, lastEvent } = job;
   if (!hasEnded(job) && job.cancelRequestedAt !== undefined)
@@ -63,14 +66,14 @@ function requireErasable(job: JobRow): void {
   if (!hasEnded(job))
     throw fatal(
       'job-unfinished',
-      `job ${id} is ${status}, and only a finished job can be erased: cancel it first, and let its consumers finish`,
+      `job ${id} is ${status}, and only a finished job can be erased. ${cancelAdvice}`,
     );
   // A failed job may be blocking its group, or have child jobs. An erased job can be neither retried nor cancelled, so
   // the group or the children would wait forever.
   if (canCancel(job) && (job.groupLock || listStepsWithAwaitedChildren(job).length > 0))
     throw fatal(
       'job-unfinished',
-      `job ${id} has failed and ${job.groupLock ? 'blocks its group' : 'has children'}, so it can't be erased: cancel it first, and let its consumers finish`,
+      `job ${id} has failed, but it can't be erased yet, because it still ${job.groupLock ? 'blocks its group' : 'has children'}. ${cancelAdvice}`,
     );
   // Erasing removes the job's events, so they must all be published first. An event is marked as published only after
   // it was sent, so a fast consumer of that event can get here too early. We throw the error as an outage, so that

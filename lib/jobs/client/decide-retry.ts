@@ -57,7 +57,7 @@ export function decideRetryOfEndedJob(
   if (!hasSpaceForEvent(job))
     throw fatal(
       'events-full',
-      `job ${job.id} can't run again: its row has no space for another event, so it needs a new key. ${adviseOnNewKey(job)}`,
+      `job ${job.id} can't be retried, because the events of its earlier runs have used up its space in DynamoDB. Submit the work under a new job key instead. ${adviseOnNewKey(job)}`,
     );
   // We keep a hash of the first input, so that a repeat of the original submission is still recognized.
   const set = correction && {

@@ -44,7 +44,7 @@ export function getFile(backend: Backend, jobName: string, key: unknown) {
   if (typeof key !== 'string' || !isFileOf(jobName, key))
     throw fatal(
       'file-key-invalid',
-      `jobs.getFile needs the key of a file of job "${jobName}", got ${typeof key === 'string' ? JSON.stringify(key.slice(0, 300)) : typeof key}. Pass a key from job.promote, or the key of a file in the job's event`,
+      `jobs.getFile needs the S3 key of a file that job "${jobName}" has written, got ${typeof key === 'string' ? JSON.stringify(key.slice(0, 300)) : typeof key}. Pass the key that job.promote gave to its callback, or event.file.key in a consumer`,
     );
   return { url: signUrl.bind(undefined, backend, key), open: () => backend.bucket.open(key) };
 }

@@ -47,7 +47,10 @@ class EarlySender {
   async send(target: string, messages: readonly OutgoingMessage[]): Promise<readonly SendResult[]> {
     const { clock, observe } = this.#backend;
     const start = clock.now();
-    const leftToRelay = failAll(messages, 'the relay sends to this queue or topic for now');
+    const leftToRelay = failAll(
+      messages,
+      'a recent send to this queue or topic failed, so for now lanekeeper sends its messages in the background. No action is needed',
+    );
     if (this.#isPaused(target, start)) return leftToRelay;
 
     const deadline = addDuration(start, timeout);

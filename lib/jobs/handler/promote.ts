@@ -48,7 +48,7 @@ export function promote<Output>(
   const answer = typeof complete === 'function' && complete((keys.file ?? keys.files) as never);
   if (!isAnswer<CompleteAnswer<Output>>(answer, ['complete']) || hasOtherFiles(answer, chosen))
     throw settingFailure(
-      'job.promote needs a function that is not async, and returns job.complete(…) without file or files, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))',
+      "the callback of job.promote must return job.complete(…), so it can't be async. Pass the files only to job.promote, and not to job.complete, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))",
     );
   const promotion = createCompletion({ ...choice, output: answer.output, writes: answer.writes });
   // `answers` remembers what `job.complete` has returned, so that we can throw if the job's code forgets to return that
@@ -77,7 +77,10 @@ export function findResult(
 ): readonly PromotedFile[] | undefined {
   if (files === undefined) return file === undefined ? undefined : [attempt.getObject(call, file)];
   if (file !== undefined)
-    throw fatal('files-invalid', `${call} got both file and files. Put all of them into files`);
+    throw fatal(
+      'files-invalid',
+      `${call} got both "file" and "files". Put all the files into "files"`,
+    );
   return Object.entries(copyFiles(call, files)).map(([name, candidate]) => ({
     name,
     ...attempt.getObject(`"${name}" in ${call}`, candidate),

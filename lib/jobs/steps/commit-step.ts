@@ -63,7 +63,9 @@ export async function commitStep(
     const isSaved = findRecord(attempt.job, 'step', name) !== undefined;
     if (isSaved) return undefined;
   }
-  throw outageError(`job ${attempt.job.id} kept changing while step "${name}" was committed`);
+  throw outageError(
+    `step "${name}" could not be committed, because other requests kept changing the row of job ${attempt.job.id}. The job will be retried automatically`,
+  );
 }
 
 /**
@@ -108,7 +110,9 @@ async function raiseVersion(
     return commitWithSubmissions(backend.store, writes, send);
   }, context.signal);
   if (commit.kind === 'unconfirmed')
-    throw outageError(`DynamoDB did not confirm a commit of job ${job.id}`);
+    throw outageError(
+      `DynamoDB did not confirm a job.commit of job ${job.id}. The job will be retried, and will repeat the writes only if they weren't committed`,
+    );
   // DynamoDB returns no row after a successful transaction, so we work out the new row ourselves.
   if (commit.kind === 'committed')
     attempt.onNewRow({ ...attempt.job, ...fields, version: job.version + 1 } as RunningJob);
@@ -118,7 +122,9 @@ async function raiseVersion(
     const result = interpretRow(job, 'running', commit.row);
     attempt.onResponse(result, 'step');
     if (result.kind === 'newer-schema')
-      throw outageError(`a newer version of lanekeeper changed job ${job.id}`);
+      throw outageError(
+        `a newer version of lanekeeper changed job ${job.id}, so this worker can't continue the job. Deploy that version to this worker too`,
+      );
   }
   attempt.ensureOpen();
   return commit;

@@ -1,7 +1,12 @@
 import type { JobRow } from '../row/job-row.ts';
 
+/** The section of the docs that gives the safe order in which to replace a job by one with a new key. */
+export const replacementGuide =
+  "docs/guides/repair-failed-jobs.md#replace-a-job in lanekeeper's repository";
+
 /**
- * Says what to do before a job is submitted again under a new key. Every message that suggests a new key ends with this.
+ * Says what to do before a job is submitted again under a new key. Every message that suggests a new key ends with
+ * this, or with {@link replacementGuide} if a new key is rarely its remedy.
  *
  * The cancellation must come before any refund by hand, or the customer is refunded twice:
  * 1. A purchase fails after its charge, and an operator refunds it.
@@ -20,10 +25,7 @@ export function adviseOnNewKey({ status, erasedAt, parent }: JobRow): string {
     sentences.push(
       'However, the old job is a child, and its parent would not notice the new job. If the parent still needs this work, cancel and replace the parent instead',
     );
-  return [
-    ...sentences,
-    "See docs/guides/repair-failed-jobs.md#replace-a-job in lanekeeper's repository",
-  ].join('. ');
+  return [...sentences, `See ${replacementGuide}`].join('. ');
 }
 
 function describePreparation(status: JobRow['status']): string {

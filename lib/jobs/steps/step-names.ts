@@ -73,7 +73,7 @@ export class StepNames {
     if (missing.length === 0) return;
     const rest = missing.length > 3 ? ` and ${missing.length - 3} more` : '';
     throw stepsChangedFailure(
-      `${missing.slice(0, 3).join(', ')}${rest}, but its code now starts other work first, as after a step was inserted, renamed or removed`,
+      `the job has saved ${missing.slice(0, 3).join(', ')}${rest}, but its code now starts other work first. A deployment has probably inserted, renamed or removed a step`,
     );
   }
 }
@@ -91,12 +91,14 @@ export function requireSameWait(
   if (record.waitsFor === waitsFor && record.children === children) return;
   const other = record.children === undefined ? 'job.sleep' : 'job.all or job.call';
   const call = record.waitsFor === undefined ? other : `job.waitFor("${record.waitsFor}")`;
-  throw stepsChangedFailure(`wait "${name}", for which its code no longer calls ${call}`);
+  throw stepsChangedFailure(
+    `the job has saved a call of ${call} named "${name}", but its code now uses that name to wait for something else`,
+  );
 }
 
-function stepsChangedFailure(saved: string): Failure {
+function stepsChangedFailure(mismatch: string): Failure {
   return transient(
     'steps-changed',
-    `the job has saved ${saved}. Deploy code that begins with what is saved, then retry the job, which keeps its saved steps. To change steps, raise codeVersion and branch on job.codeVersion`,
+    `${mismatch}. Deploy code that calls the saved steps and waits as before, then retry the job, which keeps its saved steps. To change the steps for new jobs only, raise codeVersion and branch on job.codeVersion`,
   );
 }

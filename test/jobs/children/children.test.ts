@@ -391,7 +391,9 @@ describe('a parent', () => {
     expect(await local.getParent()).toMatchObject({
       failure: {
         code: 'child-in-parent-group',
-        message: expect.stringMatching(/the group "ada" of "customer".*start it with job\.submit/),
+        message: expect.stringMatching(
+          /the same group.*: "ada" of "customer".*start it with job\.submit/,
+        ),
       },
     });
     expect(await describeJob(local, grouped, 'ada-1')).toBe('succeeded');

@@ -120,7 +120,7 @@ describe('jobs.getFile', () => {
     expect(() => createJobs(onAws()).getFile(render, key as string)).toThrow(
       expect.objectContaining({
         code: 'file-key-invalid',
-        message: expect.stringContaining('a file of job "render", got '),
+        message: expect.stringContaining('a file that job "render" has written, got '),
       }),
     );
   });

@@ -271,7 +271,7 @@ describe('a mistake in a call', () => {
     ],
     [
       'too-many-steps',
-      /"w150" is one more.*job\.all/,
+      /can't wait for "w150".*the limit.*job\.all/,
       (job) => Promise.all(Array.from({ length: 151 }, (_, n) => job.sleep(`w${n}`, hours(1)))),
     ],
   ])('fails the job with %s, even if it is caught: %s', async (code, message, run) => {

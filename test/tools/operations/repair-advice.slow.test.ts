@@ -26,7 +26,6 @@ describe('the advice to use a new key', () => {
 
   it.each([
     ['job-unfinished', 'sleep', { from: 'reserve' }],
-    ['step-missing', 'fail', { from: 'pay' }],
     ['job-key-conflict', 'fail', { input: { ...failingInput, seller: 'bob' } }],
   ] as const)('puts the cancel before the undoing in %s', async (code, plan, settings) => {
     const { local, submit } = start();
@@ -35,6 +34,16 @@ describe('the advice to use a new key', () => {
     await expect(local.jobs.retry(payout, 'a', settings)).rejects.toMatchObject({
       code,
       message: expect.stringMatching(inSafeOrder),
+    });
+  });
+
+  it('leaves that order to the guide in step-missing, whose usual cause is a mistyped name', async () => {
+    const { local, submit } = start();
+    await submit('a', 'fail');
+
+    await expect(local.jobs.retry(payout, 'a', { from: 'pay' })).rejects.toMatchObject({
+      code: 'step-missing',
+      message: expect.stringMatching(/undone.*new key.*First read \S+#replace-a-job/),
     });
   });
 

@@ -126,7 +126,7 @@ it('erases a failed job that blocks its group only after its cancel', async () =
 
   await expect(erase()).rejects.toMatchObject({
     code: 'job-unfinished',
-    message: expect.stringMatching(/blocks its group.*cancel it first/),
+    message: expect.stringMatching(/blocks its group.*Cancel it first/),
   });
   await local.jobs.cancel(payout, 'a');
   await settle();
