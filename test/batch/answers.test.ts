@@ -60,15 +60,18 @@ describe('a handler', () => {
   });
 
   it.each([
-    { value: false, expectedText: 'holds false' },
+    { value: false, expectedText: 'looks like a failure (false' },
     { value: { success: false }, expectedText: 'success: false' },
-    { value: { statusCode: 500 }, expectedText: 'a statusCode from 400. Throw an error' },
+    { value: { statusCode: 500 }, expectedText: 'a statusCode of 400 or more). Throw an error' },
     { value: [{ status: 'fulfilled', value: { ok: false } }], expectedText: 'ok: false' },
     { value: { a: Promise.resolve() }, expectedText: 'a promise' },
     { value: new Set([1]).values(), expectedText: 'an iterator' },
     { value: { batchItemFailures: [] }, expectedText: 'a batch response' },
     { value: [{ itemIdentifier: 'A1' }], expectedText: 'a batch response' },
-    { value: [[Promise.resolve()]], expectedText: 'a promise. Await it' },
+    {
+      value: [[Promise.resolve()]],
+      expectedText: 'a promise, so its work may not have finished. Await every promise',
+    },
     { value: async () => {}, expectedText: 'a function' },
     { value: (async function* () {})(), expectedText: 'an iterator' },
     { value: { writes: [] }, expectedText: 'would have no effect' },
@@ -172,7 +175,7 @@ describe('retryLater', () => {
     [{ after: Number.NaN }, 'NaN'],
   ])('shows how to pass a delay if it gets %o', (settings, text) => {
     expect(() => retryLater(settings as never)).toThrow(
-      `{ after: seconds(30) }, but after is ${text}`,
+      `{ after: seconds(30) }, but "after" is ${text}`,
     );
   });
 });

@@ -82,11 +82,11 @@ describe('handleBatch without a backend', () => {
   it('is refused beside handle, and if it is no function', () => {
     // @ts-expect-error
     expect(() => fifoHandler({ parse: String, handle: hang, handleBatch: hang })).toThrow(
-      'either handle or handleBatch',
+      'either "handle" or "handleBatch"',
     );
     // @ts-expect-error
     expect(() => fifoHandler({ parse: String, handleBatch: true })).toThrow(
-      'handleBatch must be a function, got boolean',
+      '"handleBatch" must be a function, got boolean',
     );
   });
 

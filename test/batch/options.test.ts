@@ -66,10 +66,10 @@ describe('settings', () => {
   });
 
   it.each([
-    [{ schema: { id: 'string' } }, 'schema must be a Standard Schema, such as z.object'],
+    [{ schema: { id: 'string' } }, '"schema" must be a Standard Schema, such as z.object'],
     [{ schema: JSON.parse }, 'got a function'],
     [{ schema: null }, 'got null'],
-    [{ parse: {} }, 'parse must be a function'],
+    [{ parse: {} }, '"parse" must be a function'],
   ])('are refused with %o, which would fail every message', (settings, message) => {
     expect(() => fifoHandler({ ...settings, handle: async () => {} } as never)).toThrow(message);
   });

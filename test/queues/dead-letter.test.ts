@@ -204,7 +204,8 @@ describe('a dead letter', () => {
     for (const lanekeeper of ['{}', '{"code":1,"reason":null,"attempt":"4"}'])
       expect(parseDeadLetterReason({ lanekeeper })).toEqual({
         error: 'received-too-often',
-        reason: 'SQS moved it after maxReceiveCount receives, or SNS could not deliver it',
+        reason:
+          "SQS moved the message here because it reached its queue's maxReceiveCount, or SNS could not deliver it",
         attempt: undefined,
       });
   });

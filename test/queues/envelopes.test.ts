@@ -38,7 +38,7 @@ describe('the test event that S3 sends to a new destination', () => {
 describe('unwrap', () => {
   it.each([
     [{ schema: v.any(), unwrap: 'eventbridge' }, `'sns' or 'event-bridge', got "eventbridge"`],
-    [{ parse: String, unwrap: 'sns' }, 'unwrap needs a schema'],
+    [{ parse: String, unwrap: 'sns' }, '"unwrap" works only with "schema"'],
   ])('is refused at start in %o', (settings, text) => {
     expect(() => fifoHandler({ ...settings, handle } as never)).toThrow(text);
   });
@@ -51,7 +51,7 @@ describe('the batch of an EventBridge pipe', () => {
     ['Kafka', streamHandler({ source: 'kafka', parse: String, handle })],
   ])('is refused by the handler for %s, with the way out', async (_, handler) => {
     await expect(handler([sqsRecord('A1')] as never, contextWithoutDeadline)).rejects.toThrow(
-      'Use an event source mapping',
+      'Invoke the function with a Lambda event source mapping',
     );
   });
 });

@@ -11,9 +11,11 @@ describe('a mistake that types would have caught', () => {
   it('is refused: a handler without a handle function', () => {
     const settings = { parse: (text: string) => text } as unknown as FifoHandlerSettings<string>;
 
-    expect(() => fifoHandler(settings)).toThrow('handle for one message at a time, or handleBatch');
+    expect(() => fifoHandler(settings)).toThrow(
+      '"handle" to process one message at a time, or "handleBatch"',
+    );
     expect(() => fifoHandler({ parse: String, handle: 'ship' as never })).toThrow(
-      'handle must be a function, got string',
+      '"handle" must be a function, got string',
     );
   });
 

@@ -160,7 +160,7 @@ function formatItemKey({ dynamodb }: DynamoDBRecord, index: number): string {
   const keys: unknown = dynamodb?.Keys;
   if (typeof keys === 'object' && keys !== null) return canonicalJson(keys);
   throw invalidEventFailure(
-    `every record must have dynamodb.Keys, but Records[${index}] has ${typeof keys}`,
+    `Records[${index}].dynamodb.Keys must be an object in an event from DynamoDB Streams, got ${typeof keys}`,
   );
 }
 
@@ -181,7 +181,7 @@ function parseKafkaEvent(event: StreamTypes['kafka']['event']): readonly StreamR
   const partitions: unknown = event?.records;
   if (typeof partitions !== 'object' || partitions === null || Array.isArray(partitions))
     throw invalidEventFailure(
-      `a Kafka event must have records by topic and partition, got ${typeof partitions}`,
+      `the field "records" of a Kafka event must be an object such as { "orders-0": [record] }, got ${typeof partitions}`,
     );
   const source = 'eventSourceArn' in event ? event.eventSourceArn : event.bootstrapServers;
   return Object.entries(partitions).flatMap(([partition, records]) =>
@@ -199,7 +199,7 @@ function parseKafkaRecord(
   const offset = record?.offset;
   if (!Number.isSafeInteger(offset) || offset < 0)
     throw invalidEventFailure(
-      `every record must have an offset, but one of ${partition} has ${JSON.stringify(offset)}`,
+      `the "offset" of each Kafka record in partition ${partition} must be an integer of at least 0, got ${JSON.stringify(offset)}`,
     );
   const key = typeof record.key === 'string' ? decodeBase64(record.key) : undefined;
   return {
@@ -229,12 +229,15 @@ function requireList<T>(list: readonly T[], name: string): readonly T[] {
 function requireField(value: unknown, field: string, index: number): string {
   if (typeof value === 'string' && value !== '') return value;
   throw invalidEventFailure(
-    `every record must have ${field}, but Records[${index}] has ${JSON.stringify(value)}`,
+    `Records[${index}].${field} of the event must be a non-empty string, got ${JSON.stringify(value)}`,
   );
 }
 
 function invalidEventFailure(problem: string): Failure {
-  return fatal('event-invalid', `${problem}. Is another source mapped to this function?`);
+  return fatal(
+    'event-invalid',
+    `${problem}. Check that the setting "source" of streamHandler names the service that invokes this function. In a test, pass a complete event`,
+  );
 }
 
 /** Decodes a body, which Lambda delivers as base64. Anything else means that middleware has already decoded it. */

@@ -65,7 +65,9 @@ describe('an invalid event', () => {
   ] as const)('is refused: %s with %s', async (source, _, event) => {
     await expect(createHandler(source)(event, context)).rejects.toMatchObject({
       code: 'event-invalid',
-      message: expect.stringContaining('Is another source mapped to this function?'),
+      message: expect.stringContaining(
+        'Check that the setting "source" of streamHandler names the service that invokes this function',
+      ),
     });
   });
 });
@@ -75,7 +77,7 @@ describe('invalid stream settings', () => {
     [
       'an unknown source',
       { ...settings.kinesis, source: 'sns' },
-      'source must be one of kinesis, dynamodb, kafka, got "sns"',
+      '"source" must be one of kinesis, dynamodb, kafka, got "sns"',
     ],
     [
       'a source named like a method of Object',
@@ -86,16 +88,16 @@ describe('invalid stream settings', () => {
     [
       'parse for DynamoDB',
       { ...settings.dynamodb, schema: undefined, parse: String },
-      'needs a schema',
+      'Use only "schema"',
     ],
-    ['unwrap for DynamoDB', { ...settings.dynamodb, unwrap: 'sns' }, 'needs a schema'],
+    ['unwrap for DynamoDB', { ...settings.dynamodb, unwrap: 'sns' }, 'Use only "schema"'],
     [
       'neither schema nor parser',
       { ...settings.kafka, parse: undefined },
-      'exactly one of schema and parse',
+      'exactly one of the settings "schema" and "parse"',
     ],
     ['a bare shape', { ...settings.dynamodb, schema: {} }, 'must be a Standard Schema'],
-    ['no handler', { ...settings.kafka, handle: undefined }, 'a handler needs a function'],
+    ['no handler', { ...settings.kafka, handle: undefined }, 'the handler has no function to call'],
     ['a concurrency of 0', { ...settings.kafka, concurrency: 0 }, 'got 0'],
   ])('are refused at start: %s', (_, wrong, expectedText) => {
     expect(() => streamHandler(wrong as never)).toThrowError(
@@ -152,7 +154,7 @@ describe('a stream handler in middy', () => {
     });
 
     await expect(handler({} as never, contextWithTimeLeft(60_000))).rejects.toThrowError(
-      'records by topic',
+      '"records" of a Kafka event must be an object',
     );
 
     expect(codes).toEqual(['event-invalid']);

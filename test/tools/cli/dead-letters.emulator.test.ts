@@ -90,7 +90,8 @@ describe('lanekeeper dead-letters', () => {
   it('does not blame SQS for a dead letter that had space only for its code', () => {
     expect(parseDeadLetterReason({ [deadLetterAttribute]: '{"code":"bad"}' })).toEqual({
       error: 'bad',
-      reason: 'the message had no space for the reason. See the log of its function',
+      reason:
+        'the reason did not fit into the dead letter. Look for it in the log of the function that processed the message',
     });
   });
 });

@@ -76,13 +76,13 @@ describe('the trace header', () => {
   });
 });
 
-it('does not blame SQS for a dead letter whose ten attributes left no space for the reason', async () => {
+it('does not blame SQS for a dead letter whose ten attributes left the reason did not fit into the dead letter', async () => {
   const queue = await failMessage(ten);
 
   const { stdout } = await queue.lanekeeper('dead-letters', 'list', 'orders', '--json');
 
   expect(JSON.parse(stdout)).toMatchObject({
     error: 'unknown',
-    message: expect.stringContaining('no space for the reason'),
+    message: expect.stringContaining('the reason did not fit into the dead letter'),
   });
 });
