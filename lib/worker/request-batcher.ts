@@ -91,12 +91,17 @@ export class RequestBatcher<Entry> {
     try {
       const results = await send(entries);
       if (results.includes('outage'))
-        onError(transient('outage', 'SQS failed for some messages of a request'));
+        onError(
+          transient(
+            'outage',
+            'SQS failed to delete some messages, or to change their visibility timeout. Unless the worker can repeat the request in time, SQS will deliver those messages again',
+          ),
+        );
       if (results.includes('lost'))
         onError(
           transient(
             'message-lost',
-            'SQS refused a receipt handle, so its message may be delivered again',
+            'the worker could not delete a message or change its visibility timeout, because SQS refused the receipt handle, which has probably expired. The message may be delivered again, so its handler must be safe to repeat',
           ),
         );
       return results;

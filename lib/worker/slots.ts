@@ -84,7 +84,7 @@ export class Slots {
     if (this.abandoned < concurrency || draining.aborted) return;
     throw fatal(
       'handlers-hanging',
-      `all slots of queue ${this.#queueName} (${concurrency}) are taken by code that ignored its abort signal. Restart the process, and pass the signal on to everything that the handler waits for`,
+      `queue ${this.#queueName} can't run any more messages, because handlers that ignored their abort signal are using up its whole concurrency (${concurrency}). Restart the process, and pass the signal on to everything that the handler waits for`,
     );
   }
 

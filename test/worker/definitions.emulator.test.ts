@@ -117,7 +117,7 @@ describe('startWorker with a definition', () => {
 
     expect(failure).toMatchObject({
       code: 'entry-wrong',
-      message: expect.stringContaining('into wrap'),
+      message: expect.stringContaining('add a setting such as wrap'),
     });
     expect(handle).not.toHaveBeenCalled();
     expect(await countMessages(url)).toBe(1);

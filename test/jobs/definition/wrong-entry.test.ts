@@ -77,7 +77,7 @@ describe('a container', () => {
 
   it('refuses the path of a wrap file', async () => {
     await expect(startWorker({ queues: { [own]: pay }, wrap: 'wrap.ts' as never })).rejects.toThrow(
-      'wrap must be a function, got "wrap.ts"',
+      '"wrap" of startWorker must be a function, got "wrap.ts"',
     );
   });
 });
