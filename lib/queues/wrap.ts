@@ -79,7 +79,7 @@ function checkSameDefinition(given: Definition, passed: Definition): void {
   const names = expected.map(({ name }) => `"${name}"`).join(', ');
   throw fatal(
     'config-invalid',
-    `wrap got ${names}, but passed another definition to createHandler. Pass on its argument, and list the definition that should run in the config`,
+    `your "wrap" function was called for ${names}, but passed a different definition to createHandler. Write it as (definition) => middy(createHandler(definition)). If the other definition should run, list that one in your config`,
   );
 }
 
@@ -98,7 +98,7 @@ export function requireBatchResponse(handler: ReturnType<Wrap>): Handler<SQSEven
     if (!isBatch || Array.isArray(toFields(response)['batchItemFailures'])) return response;
     throw fatal(
       'response-invalid',
-      `the config's wrap must answer a batch with the list batchItemFailures, got ${describeShape(response)}. The messages stay in the queue. Remove middleware that answers errors, such as @middy/http-error-handler, and return the handler's response unchanged`,
+      `the handler from your "wrap" function must return { batchItemFailures }, got ${describeShape(response)}. The messages stay in the queue. Return lanekeeper's response unchanged, and remove middleware that turns errors into responses, such as @middy/http-error-handler`,
     );
   };
 }
@@ -106,7 +106,7 @@ export function requireBatchResponse(handler: ReturnType<Wrap>): Handler<SQSEven
 const wrapFailure = (problem: string): Failure =>
   fatal(
     'config-invalid',
-    `wrap ${problem}. Write it as (definition) => middy(createHandler(definition)), and do what is async in middleware`,
+    `your "wrap" function ${problem}. Write it as (definition) => middy(createHandler(definition)). It can't be async, so move any asynchronous setup into middleware`,
   );
 
 /** Returns `undefined` unless {@link wrapLocally} is running. */

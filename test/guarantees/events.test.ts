@@ -145,7 +145,7 @@ describe('a total with onGap: "block"', () => {
     expect(local.queue(board).waiting()).toHaveLength(1);
     expect(local.telemetry('message-failed').at(-1)?.failure).toMatchObject({
       code: 'gap-open',
-      message: expect.stringContaining("Deploy it with onGap: 'fill'"),
+      message: expect.stringContaining("Deploy the projection with onGap: 'fill'"),
     });
 
     deployed = defineBoard('fill');

@@ -151,8 +151,11 @@ describe('a table with its own keys', () => {
   });
 
   it.each([
-    [{}, 'cursors in the table "orders". Set cursorTable'],
-    [{ cursorTable: 'messages' }, 'cursors in the table "messages"'],
+    [
+      {},
+      'counted in the table "orders". That needs one of your own tables, with a partition key that is not a number. Set "cursorTable"',
+    ],
+    [{ cursorTable: 'messages' }, 'counted in the table "messages"'],
     [{ cursorTable: 'none' }, 'needs the table "none"'],
   ])('refuses a delta projection with %o if its partition key is a number', (settings, message) => {
     const define = () =>

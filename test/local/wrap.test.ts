@@ -148,7 +148,7 @@ describe('a test with wrap', () => {
 
   it.each([
     [
-      'got "render", but passed another definition',
+      'was called for "render", but passed a different definition',
       () => createHandler(defineJob({ name: 'render', input: z.null(), async run() {} })),
     ],
     ['returned without calling createHandler', () => async () => {}],

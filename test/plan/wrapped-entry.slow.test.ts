@@ -57,6 +57,8 @@ describe('a bundled entry with wrap', () => {
   });
 
   it('fails at its start if wrap returns no handler', async () => {
-    await expect(loadHandler('undefined')).rejects.toThrow('wrap returned undefined instead');
+    await expect(loadHandler('undefined')).rejects.toThrow(
+      '"wrap" function returned undefined instead',
+    );
   });
 });

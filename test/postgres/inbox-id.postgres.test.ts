@@ -11,7 +11,7 @@ const queue = { name: 'notes', schema: Note, inbox: { id: ({ body }: NoteMessage
 describe('a handleOnce in a queue with an inbox.id', () => {
   const code = 'setting-invalid';
   const message = expect.stringMatching(
-    /queue "notes" has an inbox\.id.*\{ id: .*same name share their ids/,
+    /queue "notes" sets inbox\.id.*\{ id: .*skipped if its name and id have been used before/,
   );
 
   it('is refused by defineQueue if it has no id', () => {

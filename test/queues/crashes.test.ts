@@ -48,7 +48,7 @@ describe('a message that kills its process', () => {
         group: 'A',
         body: '"A1!"',
         code: 'crashed',
-        reason: expect.stringContaining('times in a row: 6'),
+        reason: expect.stringContaining('crashes in a row: 6'),
       },
     ]);
     expect(local.telemetry('message-failed')).toMatchObject(

@@ -52,14 +52,14 @@ describe('a defined queue', () => {
 
   it.each([
     [{ name: 'orders.fifo' }, '1 to 64 letters, digits and dashes, got "orders.fifo"'],
-    [{ fifo: 'no' }, 'fifo of queue "orders" must be true or false, got "no"'],
-    [{ poison: 'drop' }, "poison must be 'dead-letter' or 'block'"],
+    [{ fifo: 'no' }, '"fifo" of queue "orders" must be true or false, got "no"'],
+    [{ poison: 'drop' }, `"poison" must be 'dead-letter' or 'block'`],
     [{ retry: { maxAttempts: 0 } }, 'retry.maxAttempts must be an integer of at least 1'],
     [{ inbox: { consumer: 'orders' } }, 'unknown setting "inbox.consumer"'],
     [{ timeout: minutes(31) }, "Shorten it, or set runOn: 'container'"],
     [{ uses: [undefined] }, /^uses\[0\] of queue "orders" is undefined, .* declareJob/],
-    [{ schema: undefined }, 'exactly one of schema and parse'],
-    [{ schema: { id: z.string() } }, 'schema must be a Standard Schema'],
+    [{ schema: undefined }, 'exactly one of the settings "schema" and "parse"'],
+    [{ schema: { id: z.string() } }, '"schema" must be a Standard Schema'],
     [{ inbox: { id: 'id' } }, /inbox\.id must be a function, .* got "id"/],
     [{ inbox: { retention: '30d' } }, 'inbox.retention must be at least days(1), got "30d"'],
     [{ inbox: { retention: 604_800 } }, 'inbox.retention must be at least days(1), got 604800 ms'],

@@ -173,7 +173,7 @@ describe('the handler of a queue', () => {
     [
       'an unknown poison policy',
       () => handler({ poison: 'drop' as PoisonPolicy }),
-      `poison must be 'dead-letter' or 'block', got "drop"`,
+      `the setting "poison" must be 'dead-letter' or 'block', got "drop"`,
     ],
     [
       'dead letters without a target',

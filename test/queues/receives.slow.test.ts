@@ -191,7 +191,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
       { body: '0', code: 'received-too-often', reason: expect.stringContaining('5 times') },
     ]);
     expect(local.videos.deadLetters()[0]?.reason).toContain(
-      "can't wait for a later message of its own group",
+      "a later message of the same FIFO group, SQS can't deliver that message first",
     );
   });
 });

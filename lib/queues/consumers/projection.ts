@@ -121,7 +121,9 @@ export function resolveProjectionSettings<S extends EventSelection, Change>(
       `projection "${name}" can't keep its rows in lanekeeper's table "${table.name}". Use a table of your own`,
     );
   if (typeof settings.change !== 'function')
-    throw settingFailure(`change of projection "${name}" must be a function`);
+    throw settingFailure(
+      `the setting "change" of projection "${name}" must be a function, got ${typeof settings.change}`,
+    );
   const change = settings.change.bind(settings) as BaseDefinition<Change>['change'];
   const definedTable = isTable(settings.table) ? settings.table : undefined;
   return { name, table, definedTable, source: createEventSource(events), change };
@@ -163,7 +165,7 @@ export async function computeChange<
   if (!change || !allowedKinds.includes(change.kind))
     throw invalidChangeFailure(
       name,
-      `change must return the kind '${allowedKinds.join("', '")}' or 'skip'`,
+      `the function "change" must return an object whose "kind" is '${allowedKinds.join("', '")}' or 'skip'`,
     );
   checkRequestFields<object>(`the change of projection "${name}"`, change, {
     kind: true,
@@ -174,7 +176,10 @@ export async function computeChange<
   const mismatch = findKeyMismatch(projection.table, change.key ?? {});
   if (mismatch !== undefined) throw invalidChangeFailure(name, mismatch);
   if (listKeyValues(change.key).includes(''))
-    throw invalidChangeFailure(name, 'a key must not have an empty value');
+    throw invalidChangeFailure(
+      name,
+      `the function "change" returned a "key" that contains an empty string, which DynamoDB doesn't allow. Give each attribute of the row's key a value`,
+    );
   return change;
 }
 

@@ -127,7 +127,7 @@ function checkFields(projection: string, fields: WrittenFields): void {
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
     throw invalidChangeFailure(
       projection,
-      "a put needs an object as fields. To delete the row, return the kind 'remove'",
+      `the function "change" returned the kind 'put', but its "fields" is not an object. Return { kind: 'put', key, fields: { … } } to write the row, or { kind: 'remove', key } to delete it`,
     );
   const subject = `the row of projection "${projection}"`;
   checkValue(fields, {
@@ -202,10 +202,11 @@ function explainRowConflict(row: Row, { job, incarnation, version }: JobVersion)
 }
 
 function sharedKeyFailure(projection: string, job: string, owner: string | undefined): Failure {
-  const row = owner === undefined ? 'a row that it did not write' : `the row for job ${owner}`;
+  const row =
+    owner === undefined ? 'a row that the projection did not write' : `the row for job ${owner}`;
   return fatal(
     'projection-key-shared',
-    `projection "${projection}" would overwrite ${row} with job ${job}. Give each job its own key`,
+    `projection "${projection}" can't write the row for job ${job}, because that would overwrite ${row}. Let the function "change" return a row key that only this job uses, such as one that includes event.job.id`,
     { facts: { projection, job, owner: owner ?? 'none' } },
   );
 }

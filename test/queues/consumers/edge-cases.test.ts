@@ -107,7 +107,7 @@ it('refuses handle beside projections', () => {
   const settings = { ...defaults, handle, projections: [statesProjection()] };
 
   expect(() => createHandlerOn(defineConsumer(settings as never), createTestBackend())).toThrow(
-    'exactly one of handle, handleBatch and projections',
+    'exactly one of the settings "handle", "handleBatch" and "projections"',
   );
 });
 

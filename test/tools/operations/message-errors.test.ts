@@ -132,7 +132,7 @@ describe('a failing message', () => {
 
     expect(stdout).toContain('has failed once with "crashed"');
     expect(stdout).toMatch(new RegExp(`\nrequest id +${crashedIn[2]}\n`));
-    expect(status.stdout).toMatch(/\np-9 +crashed .* the process ended/);
+    expect(status.stdout).toMatch(/\np-9 +crashed .* the process crashed/);
     expect(crashedIn).toHaveLength(4);
     expect((await listDeadLetters(source, 'scans')).value).toMatchObject([{ error: 'skipped' }]);
   });
