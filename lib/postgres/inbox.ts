@@ -128,13 +128,13 @@ export class Inbox<Tx> {
 
 /** Builds the error for a worker whose job has been taken over by a newer worker. */
 function supersededFailure(step: string): Failure {
-  const message = `this attempt can't run step "${step}" any more: a later attempt has its job`;
+  const message = `this attempt can't run step "${step}" any more, because a later attempt has taken over the job. Let this attempt end, and check the job for the result`;
   return new Failure('superseded', message, { action: 'retry-uncounted' });
 }
 
 function endedTransactionFailure(): Failure {
   return fatal(
     'transaction-ended',
-    'the code has committed or rolled back tx itself. Return to commit, and throw to roll back',
+    'your code has committed or rolled back the transaction, which lanekeeper must do itself. Remove that COMMIT or ROLLBACK. Return from your function to commit, or throw an error to roll back',
   );
 }

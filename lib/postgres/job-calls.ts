@@ -103,7 +103,7 @@ export async function applyJobRow(
   if (!Object.hasOwn(engine.deployed, call.name))
     throw fatal(
       'job-unknown',
-      `job "${call.name}" is not deployed. Add it to the jobs of the config`,
+      `job "${call.name}" is not deployed. Add it to "jobs" in your lanekeeper config, and deploy again`,
     );
   await applyCall(backend, engine, call, row).catch((failure) => {
     if (!(isFailure(failure) && refusals.includes(failure.code))) throw failure;

@@ -69,11 +69,11 @@ export class Waker {
     if (isLocal)
       throw fatal(
         'relay-missing',
-        'the open local environment has no relay for PostgreSQL, so this row would never be sent. Pass postgres to startLocal',
+        'this message would never be sent, because startLocal was called without the setting "postgres". Pass the result of createPostgres, as in startLocal({ postgres })',
       );
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const reason = `this process can't wake the relay of postgres, so its rows wait for the next scheduled run. In a job, a queue or a consumer, add postgres to uses. For a function of your own, call lanekeeper.grantWake. With lanekeeper dev, load .lanekeeper/dev.env`;
+    const reason = `messages in the PostgreSQL outbox will wait for the next scheduled run of the function that sends them, because this process can't wake that function. In a job, a queue or a consumer, add postgres to the setting "uses". For any other function, call grantWake in your CDK stack. With lanekeeper dev, load .lanekeeper/dev.env`;
     const observe = ignoreObserverErrors(backend.observe);
     observe({ kind: 'relay-missing', at: backend.clock.now(), reason });
   }

@@ -317,7 +317,9 @@ describe('the config', () => {
       await postgres.send(tx, 'audit', { group: 'ada', body: { text: 'a' } });
     });
 
-    await expect(saving).rejects.toThrow('Pass postgres to startLocal');
+    await expect(saving).rejects.toThrow(
+      'Pass the result of createPostgres, as in startLocal({ postgres })',
+    );
     expect(await readEffects()).toEqual([]);
   });
 
@@ -330,7 +332,7 @@ describe('the config', () => {
   });
 
   it.each([
-    ['missing', 'drop schema lanekeeper cascade', 'lacks the schema "lanekeeper"'],
+    ['missing', 'drop schema lanekeeper cascade', 'schema "lanekeeper" is missing'],
     [
       'older',
       "create or replace function lanekeeper.version(request text) returns text language sql as $$ select '0' $$",
