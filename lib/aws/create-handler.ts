@@ -81,13 +81,13 @@ export function checkDeployedFor(url: string, definition: Named): void {
   if (mismatch)
     throw fatal(
       'entry-wrong',
-      `${environmentVariables.worker} is "${mismatch.deployed}", but startWorker got "${mismatch.given}". Check the container's command, and run each definition in its own process, with its own variables. Only the jobs of one sharedQueue can share a process`,
+      `this process was deployed to run "${mismatch.deployed}", according to ${environmentVariables.worker}, but startWorker got "${mismatch.given}". Pass only "${mismatch.deployed}" to startWorker here, and run "${mismatch.given}" in its own container`,
     );
   const ownUrl = process.env[environmentVariables.queue];
   if (ownUrl && ownUrl !== url)
     throw fatal(
       'entry-wrong',
-      `${environmentVariables.queue} is ${ownUrl}, but startWorker got a definition for ${url}. Write queues: { [process.env.${environmentVariables.queue}]: definition }, and give each further queue its own definition and process`,
+      `this process was deployed for the queue ${ownUrl}, but startWorker got the queue ${url}. Pass only process.env.${environmentVariables.queue} as the URL in the setting "queues". Any other queue needs its own definition and its own process`,
     );
 }
 

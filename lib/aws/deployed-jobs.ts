@@ -68,7 +68,7 @@ function findInvalidField(fields: Fields): string | undefined {
     return 'retentionDays must be at least 1';
   if ((limit ?? concurrency ?? intervalMs) === undefined) return undefined;
   if (!limit || !/^[1-9]\d*$/.test(concurrency ?? ''))
-    return 'a limit needs a name, and a concurrency of at least 1';
+    return 'a limit needs both a name in "limit" and a "concurrency" of at least 1';
   const isRateValid = intervalMs === undefined || isPositive(Number(intervalMs));
   return isRateValid ? undefined : 'intervalMs must be above 0';
 }

@@ -129,7 +129,9 @@ function watchProgress(host: string, { measure, isPaused, getTimeout, onTimeout 
     if (idleTime < timeout) return;
     clearInterval(timer);
     // On AWS, the host tells the user which service and region are affected.
-    const error = new Error(`a request to ${host} made no progress for ${idleTime} ms`);
+    const error = new Error(
+      `a request to ${host} made no progress for ${idleTime} ms, so it was aborted. If this keeps happening, check the network connection to that host`,
+    );
     // The SDK retries an error with this name.
     onTimeout(Object.assign(error, { name: 'TimeoutError', code: 'ETIMEDOUT' }));
   }, checkInterval).unref();

@@ -150,7 +150,7 @@ class AwsBackend implements Backend {
     if (!process.env[environmentVariables.dev]) return this.#givenSettings;
     throw fatal(
       'setting-malformed',
-      `${environmentVariables.dev} was set after onAws() was called. Load it first, as with node --env-file`,
+      `${environmentVariables.dev} was set after onAws() was called, which is too late. Load your environment variables before your code runs, for example with node --env-file`,
     );
   }
 

@@ -173,10 +173,9 @@ export function readFunctionLimits(env: EnvironmentVariables): FunctionLimits | 
   const problems = limitNames
     .filter((name) => !isLimit(limits[name]))
     .map((name) => `${name} is ${JSON.stringify(limits[name]) ?? 'missing'}`);
-  throw malformedVariableFailure(
-    environmentVariables.function,
-    `a JSON object with positive numbers for ${limitNames.join(', ')}, but ${problems.join(', ')}`,
-  );
+  const variable = environmentVariables.function;
+  const message = `the environment variable ${variable} must be a JSON object with positive numbers for ${limitNames.join(', ')}, but ${problems.join(', ')}`;
+  throw unavailable('setting-malformed', message, { facts: { variable } });
 }
 
 const isLimit = (value: unknown): boolean => isFiniteNumber(value) && value > 0;
@@ -191,7 +190,8 @@ export function readOptionalNameMap(variable: string, env: EnvironmentVariables)
 function readNameMap(variable: string, env: EnvironmentVariables): NameMap {
   const value = tryParseJson(requireVariable(variable, env));
   if (isTextMap(value)) return value;
-  throw malformedVariableFailure(variable, 'a JSON object of strings, such as {"jobs":"my-jobs"}');
+  const message = `the environment variable ${variable} must be a JSON object of strings, such as {"jobs":"my-jobs"}`;
+  throw unavailable('setting-malformed', message, { facts: { variable } });
 }
 
 function requireVariable(variable: string, env: EnvironmentVariables): string {
@@ -199,9 +199,19 @@ function requireVariable(variable: string, env: EnvironmentVariables): string {
   if (value !== undefined && value !== '') return value;
   throw unavailable(
     'setting-missing',
-    `the environment variable ${variable} is not set. In your stack, pass this function to grantSubmit for jobs, grantReadFiles for files or grantReadTables for tables, or give a container submitEnvironment(). Without CDK, set the variable or pass the names to onAws. To use "lanekeeper dev", load .lanekeeper/dev.env`,
+    `the environment variable ${variable} is not set. ${explainWhoSets(variable)}. To use "lanekeeper dev" instead of AWS, load .lanekeeper/dev.env`,
     { facts: { variable } },
   );
+}
+
+function explainWhoSets(variable: string): string {
+  // No grant sets this variable, because only lanekeeper's built-in functions need it.
+  if (variable === environmentVariables.jobs)
+    return 'Copy its value from the manifest of your deployment';
+  let grants = 'grantSubmit';
+  if (variable === environmentVariables.tables) grants += ' or grantReadTables';
+  if (variable === environmentVariables.bucket) grants += ' or grantReadFiles';
+  return `In your CDK stack, ${grants} sets this variable on a Lambda function, and submitEnvironment() returns it for a container`;
 }
 
 export function malformedVariableFailure(variable: string, expected: string): Failure {

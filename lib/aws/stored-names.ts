@@ -18,10 +18,13 @@ export async function loadNames(names: NameMap, getBucket: () => Bucket): Promis
   const { [storedNames.entry]: key, ...ownNames } = names;
   if (key === undefined) return names;
   const text = await readText(getBucket(), key).catch((cause: unknown) => {
-    const message = `can't read the settings in the object ${key} (${String(cause)}). Check that it is in the bucket, and that s3:GetObject is allowed`;
+    const message = `lanekeeper can't read its settings from the S3 object ${key} (${String(cause)}). Check that the object exists, and that your role may call s3:GetObject on it`;
     throw unavailable('setting-missing', message, { cause });
   });
   const stored = tryParseJson(text);
   if (isTextMap(stored)) return { ...stored, ...ownNames };
-  throw unavailable('setting-malformed', `the object ${key} must hold a JSON object of strings`);
+  throw unavailable(
+    'setting-malformed',
+    `the S3 object ${key} should hold lanekeeper's settings as a JSON map of strings, but it has other content. If it was overwritten, restore its earlier version`,
+  );
 }

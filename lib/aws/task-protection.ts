@@ -28,7 +28,7 @@ export async function setTaskProtection(agentUri: string, duration: Duration): P
   const reason = toFields(failure)['Reason'] ?? toFields(error)['Code'] ?? response.status;
   const advice =
     reason === 'DEPLOYMENT_BLOCKED'
-      ? 'The service has more protected tasks than its desired count, so ECS may stop this one. Raise that count to keep it'
+      ? 'The service has more protected tasks than its desired count, so ECS may stop this task. To keep it running, raise the desired count'
       : 'Check that the task belongs to a service, and that its role may call ecs:UpdateTaskProtection';
   throw transient(
     'protection-refused',

@@ -46,8 +46,11 @@ describe('LANEKEEPER_JOBS', () => {
       'retentionDays must be at least 1',
     ]),
     ['30', 'there is no setting "30"'],
-    ['concurrency=3', 'a limit needs a name'],
-    ['limit=bank concurrency=0', 'a limit needs a name, and a concurrency of at least 1'],
+    ['concurrency=3', 'a limit needs both a name in "limit"'],
+    [
+      'limit=bank concurrency=0',
+      'a limit needs both a name in "limit" and a "concurrency" of at least 1',
+    ],
     ['limit=bank concurrency=3 intervalMs=0', 'intervalMs must be above 0'],
   ])('refuses "%s"', async (text, problem) => {
     await expect(connect(`{"a":"${text}"}`).read()).rejects.toThrow(

@@ -190,7 +190,7 @@ describe('the settings of exponentialBackoff', () => {
     [{ maxDelay: undefined }, /^maxDelay .* got undefined\./],
     [
       { maxDelay: seconds(5) },
-      /^maxDelay \(5 s\) must not be shorter than minDelay \(10 s\): lengthen/,
+      /^maxDelay \(5 s\) must not be shorter than minDelay \(10 s\)\. Raise/,
     ],
     [{ jitter: true }, /unknown setting "jitter"\. Use one of maxDelay, minDelay$/],
   ])('are refused with %j', (settings, message) => {

@@ -37,7 +37,7 @@ async function applyRequest(event: ResourceEvent): Promise<string> {
   // An object that was copied from another bucket or restored by hand has the same content, but other metadata.
   if (kind === 'taken' && (await readText(bucket, key)) !== bytes.toString())
     throw new Error(
-      `${key} already exists with other content. Delete that version, and deploy again`,
+      `the S3 object ${key} should hold lanekeeper's settings, but something has overwritten it. Delete the object's current version, and deploy again`,
     );
   return key;
 }

@@ -80,7 +80,7 @@ function checkDelays(settings: BackoffSettings): void {
   const { minDelay, maxDelay } = settings;
   if (!(Number.isFinite(minDelay) && minDelay >= shortestDelay))
     throw settingFailure(
-      `minDelay must be at least 2 seconds, so that a retry can't run beside an attempt that has timed out, got ${formatDelay(minDelay)}. Pass a duration such as seconds(10)`,
+      `minDelay must be at least 2 seconds, so that a retry can't overlap with an attempt that has timed out, got ${formatDelay(minDelay)}. Pass a duration such as seconds(10)`,
     );
   if (!(Number.isFinite(maxDelay) && maxDelay <= durations.maxVisibilityTimeout))
     throw settingFailure(
@@ -88,7 +88,7 @@ function checkDelays(settings: BackoffSettings): void {
     );
   if (maxDelay < minDelay)
     throw settingFailure(
-      `maxDelay (${formatDuration(maxDelay)}) must not be shorter than minDelay (${formatDuration(minDelay)}): lengthen the first or shorten the second`,
+      `maxDelay (${formatDuration(maxDelay)}) must not be shorter than minDelay (${formatDuration(minDelay)}). Raise maxDelay or lower minDelay`,
     );
 }
 

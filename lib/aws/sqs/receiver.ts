@@ -165,13 +165,13 @@ function explainReceiverError(action: string, url: string): (cause: unknown) => 
     if (name.startsWith('AccessDenied'))
       throw fatal(
         'access-denied',
-        `the worker may not call sqs:${action} on ${url}. Give its role that right, for example with grantWork`,
+        `the worker may not call sqs:${action} on ${url}. Give its role that permission, for example with grantWork`,
         { cause },
       );
     if (/^kms\.?AccessDenied/i.test(name))
       throw fatal(
         'access-denied',
-        `the worker may not call kms:Decrypt on the key of ${url}. Give its role that right, for example with grantWork, and check the key's policy`,
+        `the worker may not call kms:Decrypt on the key of ${url}. Give its role that permission, for example with grantWork, and check the key's policy`,
         { cause },
       );
     throw cause;

@@ -49,20 +49,24 @@ describe('a container', () => {
     [
       'another definition on its queue',
       { [own]: orders },
-      'is "pay", but startWorker got "orders"',
+      'run "pay", according to LANEKEEPER_WORKER, but startWorker got "orders"',
     ],
-    ['a second definition', { [own]: pay, [other]: bill }, 'is "pay", but startWorker got "bill"'],
+    [
+      'a second definition',
+      { [own]: pay, [other]: bill },
+      'run "pay", according to LANEKEEPER_WORKER, but startWorker got "bill"',
+    ],
     ['the relay of postgres on its queue', { [own]: relay }, 'got "postgres"'],
     [
       'its job, which has moved to a sharedQueue',
       { [own]: defineJob({ ...settings, name: 'pay', sharedQueue: 'money' }) },
-      'is "pay", but startWorker got "money"',
+      'run "pay", according to LANEKEEPER_WORKER, but startWorker got "money"',
     ],
     ['a job that does not share its queue', { [own]: [refund, bill] }, 'got "bill"'],
     [
       'its job on another queue',
       { [other]: pay },
-      `${own}, but startWorker got a definition for ${other}`,
+      `${own}, but startWorker got the queue ${other}`,
     ],
   ])('refuses to start with %s', async (_, queues, message) => {
     vi.stubEnv('LANEKEEPER_WORKER', 'pay');
