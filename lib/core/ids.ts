@@ -63,7 +63,10 @@ export function checkKeyText(text: unknown, code: string, subject: string): stri
   if (typeof text !== 'string') throw invalid(text === null ? 'null' : typeof text);
   if (text === '') throw invalid('an empty one');
   if (countBytes(text) > maxKeyBytes) throw invalid(`${countBytes(text)} bytes. Use its hash`);
-  if (!isWellFormed(text)) throw invalid('one with half of a character. Call toWellFormed()');
+  if (!isWellFormed(text))
+    throw invalid(
+      'a string with half of a Unicode character, such as an emoji that was cut in two. Call toWellFormed() on the string',
+    );
   return text;
 }
 

@@ -238,7 +238,9 @@ describe('a batch near its deadline', () => {
 
       await expect(handler(sqsEvent('A1'), contextWithTimeLeft(remaining))).rejects.toMatchObject({
         code: 'margin-too-long',
-        message: expect.stringMatching(/^margin \(2 s\) .* within (2 s|500 ms|0 ms): /),
+        message: expect.stringMatching(
+          /^the setting "margin" \(2 s\) .* within (2 s|500 ms|0 ms), because /,
+        ),
       });
       expect(started).toEqual([]);
     },

@@ -135,7 +135,7 @@ describe('a table with its own keys', () => {
     ['orders', { orderId: undefined }, 'key-invalid', 'got { orderId: undefined }'],
     ['orders', {}, 'key-invalid', 'one or two'],
     ['orders', { orderId: Number.NaN }, 'number-invalid', 'got NaN'],
-    ['shop', { PK: new Uint8Array(), SK: 'a' }, 'key-empty', 'an empty PK'],
+    ['shop', { PK: new Uint8Array(), SK: 'a' }, 'key-empty', 'an empty value for "PK"'],
     ['shop', { PK: 'a', SK: 'a'.repeat(1025) }, 'key-too-long', 'at most 1024 bytes, got 1025'],
   ])('refuses a wrong key of %s (%#)', async (table, key, code, text) => {
     await expect(createBackend().store.read(table, key as never)).rejects.toMatchObject({

@@ -51,32 +51,32 @@ describe('creating the handler of a queue', () => {
     [
       'a margin as long as the timeout',
       [{ margin: minutes(1) }],
-      /^queue "orders": margin \(60 s\) leaves no time to work within 60 s: shorten /,
+      /^queue "orders": the setting "margin" \(60 s\) leaves no time to work within 60 s, because .*\. Shorten /,
     ],
     [
       'the default margin in a function with an equally short timeout',
       [{}, { timeout: seconds(2) }],
-      /^queue "orders": margin \(2 s\) leaves no time to work within 2 s: shorten /,
+      /^queue "orders": the setting "margin" \(2 s\) leaves no time to work within 2 s, because .*\. Shorten /,
     ],
     [
       'a margin within middy’s early timeout',
       [{ margin: milliseconds(5) }],
-      /^queue "orders": margin \(5 ms\) must be longer than middy's timeoutEarlyInMillis \(5 ms\), .*: lengthen /,
+      /^queue "orders": the setting "margin" \(5 ms\) must be longer than middy's timeoutEarlyInMillis \(5 ms\)\. .*\. Lengthen /,
     ],
     [
       'as many attempts as receives',
       [{ retry: { maxAttempts: 10 } }, { maxReceiveCount: 10 }],
-      /^queue "orders": retry.maxAttempts \(10\) must be lower than .* maxReceiveCount \(10\), .*: lower /,
+      /^queue "orders": retry.maxAttempts \(10\) must be lower than .* maxReceiveCount \(10\)\. .*\. Lower /,
     ],
     [
       'the default maxAttempts with a lower maxReceiveCount',
       [{}, { maxReceiveCount: 3 }],
-      /^queue "orders": retry.maxAttempts \(6\) must be lower than .* maxReceiveCount \(3\), .*: lower /,
+      /^queue "orders": retry.maxAttempts \(6\) must be lower than .* maxReceiveCount \(3\)\. .*\. Lower /,
     ],
     [
       'an outage that takes more receives than the queue allows',
       [{ retry: { maxUnavailable: hours(48) } }],
-      /^queue "orders": retry.maxUnavailable \(172800 s\) is too long for the queue's maxReceiveCount \(1000\), because SQS counts every retry during an outage as a receive: shorten it to hours\(37\), or move /,
+      /^queue "orders": retry.maxUnavailable \(172800 s\) is too long for the queue's maxReceiveCount \(1000\), because SQS counts every retry during an outage as a receive\. Shorten retry.maxUnavailable to hours\(37\), or move /,
     ],
   ])('refuses %s, with both values and the fix', (_, args, message) => {
     expect(prepareHandler(...args)).toThrow(conflictMatching(message));
@@ -154,12 +154,12 @@ describe('creating the handler of a job', () => {
     [
       'a job that may take longer than its function',
       [{ timeout: minutes(5) }],
-      /^job "count": timeout \(300 s\) .* timeout \(60 s\): shorten /,
+      /^job "count": the job's setting "timeout" is 300 s, .* times out after 60 s\. Raise /,
     ],
     [
       'a margin as long as the timeout',
       [{}, {}, { margin: minutes(2) }],
-      /^margin \(120 s\) leaves no time to work within 60 s: shorten /,
+      /^the setting "margin" \(120 s\) leaves no time to work within 60 s, because .*\. Shorten /,
     ],
   ])('refuses %s, with both values and the fix', (_, args, message) => {
     expect(prepareHandler(...args)).toThrow(conflictMatching(message));

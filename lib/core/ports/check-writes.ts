@@ -57,13 +57,13 @@ type Update = StoreWrite & { readonly kind: 'update' };
 
 function checkUpdateTypes(update: Update, invalid: CreateFailure): void {
   const { set = {}, add = {}, remove = [], append = {} } = update;
-  if (!isRecord(set)) throw invalid('needs an object as set');
+  if (!isRecord(set)) throw invalid('needs an object in "set"');
   if (!isRecord(add) || !Object.values(add).every(isNumeric))
-    throw invalid('needs a number in each field of add');
+    throw invalid('needs a number in each field of "add"');
   if (!isRecord(append) || !Object.values(append).every(Array.isArray))
-    throw invalid('needs an array in each field of append');
+    throw invalid('needs an array in each field of "append"');
   if (!Array.isArray(remove) || !remove.every(isFieldName))
-    throw invalid('needs an array of field names as remove');
+    throw invalid('needs an array of field names in "remove"');
 }
 
 /** Counts the conditions, including those inside an `any`, which combines lists of conditions with OR. */
@@ -88,7 +88,7 @@ function checkUpdate(update: Update): void {
   if (fields.length > maxUpdatedFields)
     throw fatal(
       'write-invalid',
-      `an update can change at most ${maxUpdatedFields} fields, got ${fields.length}: use a put instead`,
+      `an update can change at most ${maxUpdatedFields} fields, got ${fields.length}. Write the whole row with "put" instead`,
     );
   const duplicate = fields.find((field, index) => fields.indexOf(field) < index);
   if (duplicate !== undefined)

@@ -14,7 +14,9 @@ export interface InvocationScope {
 /** Requests without a scope, such as an operator's, always pass. @throws Failure `invocation-over` */
 export function ensureScopeOpen(scope: InvocationScope | undefined): void {
   if (scope === undefined || scope.isOpen()) return;
-  throw new Failure('invocation-over', 'the request was not sent, because its invocation is over', {
-    action: 'retry-uncounted',
-  });
+  throw new Failure(
+    'invocation-over',
+    'lanekeeper did not send a request to AWS, because the handler that made it had already ended or timed out. If there was no timeout, look for a missing await in the handler',
+    { action: 'retry-uncounted' },
+  );
 }

@@ -83,9 +83,10 @@ export function findTimingProblem(
   type: TargetType,
 ): string | undefined {
   if (isEarly && type !== 'fifo')
-    return `an early send needs a FIFO queue or topic, but "${target}" is neither`;
+    return `the target "${target}" must be a FIFO queue or a FIFO topic, because lanekeeper may send this message twice`;
   if (delay === undefined) return undefined;
-  if (type !== 'standard-queue') return `a delay needs a standard queue, but "${target}" is none`;
+  if (type !== 'standard-queue')
+    return `the target "${target}" must be a standard queue, because this message has a delay`;
   if (delay >= 0 && delay <= maxDelay && delay % 1_000 === 0) return undefined;
   return `a delay must be whole seconds from 0 to ${maxDelay / 1_000}, got ${delay / 1_000}`;
 }
@@ -131,7 +132,7 @@ export function checkSendRequest(messages: readonly OutgoingMessage[]): void {
   if (messages.length >= 1 && messages.length <= 10 && groups.size === messages.length) return;
   throw fatal(
     'request-invalid',
-    `a request must have 1 to 10 messages, each of another group, got ${messages.length} messages of ${groups.size} groups`,
+    `lanekeeper tried to send ${messages.length} messages from ${groups.size} groups in one batch, but a batch must have 1 to 10 messages, each from a different group. This is a bug in lanekeeper, so please report it`,
   );
 }
 

@@ -171,11 +171,12 @@ export function checkKey(table: string, key: PrimaryKey, sortKeyName = 'sk'): vo
   for (const [name, value] of Object.entries(key)) {
     const bytes = countKeyBytes(value);
     const maxBytes = name === sortKeyName ? 1024 : 2048;
-    if (bytes === 0) throw fatal('key-empty', `a key of table "${table}" has an empty ${name}`);
+    if (bytes === 0)
+      throw fatal('key-empty', `a key of table "${table}" has an empty value for "${name}"`);
     if (bytes > maxBytes)
       throw fatal(
         'key-too-long',
-        `the ${name} of a key can have at most ${maxBytes} bytes, got ${bytes} for table "${table}"`,
+        `the key attribute "${name}" can have at most ${maxBytes} bytes, got ${bytes} for table "${table}"`,
       );
   }
 }

@@ -57,13 +57,13 @@ export function resolveFunctionSettings(
 function checkTimeout(owner: string, timeout: Duration, runOn: FunctionSettings['runOn']): void {
   const value = typeof timeout === 'number' ? formatDuration(timeout) : JSON.stringify(timeout);
   if (typeof timeout !== 'number' || !(timeout >= seconds(3)))
-    throw settingFailure(`timeout of ${owner} must be at least seconds(3), got ${value}`);
+    throw settingFailure(`the timeout of ${owner} must be at least seconds(3), got ${value}`);
   if (timeout > durations.maxAttemptTimeout)
     throw settingFailure(
-      `timeout of ${owner} must be at most 11 hours, got ${value}. Cut longer work into steps`,
+      `the timeout of ${owner} must be at most 11 hours, got ${value}. Split longer work into steps`,
     );
   if (runOn === 'lambda' && timeout > durations.maxFunctionTimeout)
     throw settingFailure(
-      `timeout of ${owner} is ${value}, but Lambda allows 30 minutes. Shorten it, or set runOn: 'container'`,
+      `the timeout of ${owner} is ${value}, but Lambda allows 30 minutes. Shorten it, or set runOn: 'container'`,
     );
 }

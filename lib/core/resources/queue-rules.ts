@@ -131,7 +131,7 @@ function checkReceiveCount(
   if (expected === undefined && outageRule(maxReceiveCount).holds) return undefined;
   const reason = expected
     ? `its handler expects ${expected}`
-    : 'lanekeeper needs more to wait out an outage';
+    : 'lanekeeper needs more receives to keep retrying during an outage';
   const text = `dead-letters a message after ${maxReceiveCount} receives, but ${reason}`;
   return { code: 'queue-receive-count', text, needed: expected ?? sqsMaximum.receiveCount };
 }

@@ -68,8 +68,8 @@ function findStreamProblems({ StreamSpecification = {} }: TableShape): readonly 
     StreamSpecification.StreamEnabled === false ? undefined : StreamSpecification.StreamViewType;
   if (type === 'NEW_IMAGE' || type === 'NEW_AND_OLD_IMAGES') return [];
   const text = type
-    ? `has a stream of type ${type}, in which the relay can't find new events`
-    : 'has no stream, so events and jobs would wait minutes for the timer';
+    ? `has a stream of type ${type}, but lanekeeper needs NEW_IMAGE or NEW_AND_OLD_IMAGES to find new events`
+    : 'has no stream, so events and jobs would be delayed by minutes';
   return [{ code: 'stream-off', text }];
 }
 

@@ -122,7 +122,7 @@ export const formatWithoutSets: ValueFormat & Required<Pick<ValueFormat, 'judgeN
     if (typeof value === 'number' && !Number.isFinite(value)) return false;
     return (
       isStorableNumber(String(value)) ||
-      'is a number beyond the 38 digits and the range from 1e-130 to 1e126 that DynamoDB stores. Convert it to a string'
+      "is a number that DynamoDB can't store, because it has more than 38 digits or is outside the range from 1e-130 to 1e126. Convert it to a string"
     );
   },
   judgeName(name) {
@@ -142,7 +142,7 @@ function judgeSet(members: readonly unknown[]): true | string {
     new Set(Object.values(marshallSet(members)).flat()).size === members.length;
   return (
     isValid ||
-    'is a set, so it needs valid and distinct strings, numbers or bytes of one type. Use an array'
+    'is a set that DynamoDB refuses. Its members must be valid and distinct, and be all strings, all numbers or all bytes. Use an array instead'
   );
 }
 
@@ -150,7 +150,8 @@ function judgeSet(members: readonly unknown[]): true | string {
  * The end of an error message about a lone surrogate. JavaScript stores most emoji as a pair of UTF-16 surrogates. If
  * `slice()` cuts such a pair in two, the remaining half is not valid Unicode.
  */
-const halfCharacter = 'half of a character, as slice() can leave of an emoji. Call toWellFormed()';
+const halfCharacter =
+  'half of a character, such as an emoji that slice() has cut in two. Call toWellFormed() on the string';
 
 /** @throws Failure `value-too-deep` */
 export function checkNestingDepth(depth: number): void {

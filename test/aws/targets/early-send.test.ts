@@ -46,7 +46,7 @@ describe('an early send on AWS', () => {
     const { sender } = onAws({ targets: { target: address } });
 
     expect(await sender.send('target', [{ ...message, isEarly: true }])).toEqual([
-      { kind: 'refused', reason: expect.stringContaining('needs a FIFO queue') },
+      { kind: 'refused', reason: expect.stringContaining('must be a FIFO queue') },
     ]);
   });
 

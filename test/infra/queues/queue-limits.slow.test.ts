@@ -28,7 +28,7 @@ describe('the limits of a queue and its function', () => {
 
     expect(resolveFifoHandlerLimits({ label }).maxReceiveCount).toBe(10);
     expect(() => resolveFifoHandlerLimits(tooMany)).toThrow(
-      /^queue "Orders": 300 receives with a visibility timeout of 5400 s take 1620000 s, .* retention of 1209600 s/,
+      /^queue "Orders": SQS would delete .* 300 times with a visibility timeout of 5400 s takes 1620000 s, .* for only 1209600 s/,
     );
   });
 
@@ -36,12 +36,12 @@ describe('the limits of a queue and its function', () => {
     [
       'a margin as long as the timeout',
       { timeout: Duration.seconds(2), margin: Duration.seconds(2) },
-      /margin \(2 s\) leaves no time to work within 2 s/,
+      /"margin" \(2 s\) leaves no time to work within 2 s/,
     ],
     [
       'a margin within middy’s early timeout',
       { margin: Duration.millis(5) },
-      /margin \(5 ms\) must be longer than middy's .* \(5 ms\)/,
+      /"margin" \(5 ms\) must be longer than middy's .* \(5 ms\)/,
     ],
     ['a batch size of 0', { batchSize: 0 }, /batchSize .* from 1 to 10, got 0/],
     ['a batch size of 11', { batchSize: 11 }, /batchSize .* from 1 to 10, got 11/],
@@ -57,7 +57,7 @@ describe('the limits of a queue and its function', () => {
     [
       'too few receives for an outage of a day',
       { maxReceiveCount: 100 },
-      /\(100\) must be above 672, .* Raise it to 1000\. Only a fifoHandler/,
+      /\(100\) must be above 672\. .* good messages to the dead-letter queue\. Raise maxReceiveCount to 1000/,
     ],
   ])('reject %s, and show the values', (_, settings, message) => {
     expect(() => resolve(settings)).toThrow(expect.objectContaining({ code: 'settings-conflict' }));

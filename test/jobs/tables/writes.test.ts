@@ -33,7 +33,7 @@ describe('a list of writes', () => {
     ],
     [[{ ...update, sett: {} }], 'has the unknown setting "sett"'],
     [[{ ...update, set: { note: new Date() } }], 'set.note'],
-    [[{ ...update, add: { balance: undefined } }], 'needs a number in each field of add'],
+    [[{ ...update, add: { balance: undefined } }], 'needs a number in each field of "add"'],
     [[{ ...update, set: ada }], 'can\'t change the key field "id"'],
     [
       [{ ...update, key: { ...ada, balance: 1 } }],

@@ -112,15 +112,19 @@ describe.each([
 describe('a setting just beyond its limit', () => {
   it.each([
     ['queue', 'retry: { maxAttempts: 1000 }', 'move the work into a job'],
-    ['consumer', 'retry: { maxUnavailable: hours(38) }', 'shorten it to hours\\(37\\)'],
+    [
+      'consumer',
+      'retry: { maxUnavailable: hours(38) }',
+      'Shorten retry.maxUnavailable to hours\\(37\\)',
+    ],
     [
       'queue',
       `${inContainer}, retry: { maxUnavailable: hours(38) }`,
-      'shorten it to hours\\(37\\)',
+      'Shorten retry.maxUnavailable to hours\\(37\\)',
     ],
-    ['queue', 'margin: 5', 'lengthen the margin'],
-    ['consumer', 'margin: minutes(1)', 'shorten the margin'],
-    ['queue', `${inContainer}, timeout: seconds(5), margin: seconds(5)`, 'shorten the margin'],
+    ['queue', 'margin: 5', 'Lengthen the margin'],
+    ['consumer', 'margin: minutes(1)', 'Shorten the margin'],
+    ['queue', `${inContainer}, timeout: seconds(5), margin: seconds(5)`, 'Shorten the margin'],
   ])('is refused before the deployment: a %s with %s', async (kind, settings, advice) => {
     await using aws = await startAwsStub();
     const config = writeDefinitions({ jobs: { bill: '' }, [`${kind}s`]: { orders: settings } });
@@ -133,7 +137,10 @@ describe('a setting just beyond its limit', () => {
 
   it.each([
     ['maxAttempts: 700', /queue "orders".* raise maxReceiveCount to 1000/],
-    ['maxUnavailable: hours(26)', /queue "orders".* shorten it to hours\(25\), or raise/],
+    [
+      'maxUnavailable: hours(26)',
+      /queue "orders".* Shorten retry.maxUnavailable to hours\(25\), or raise/,
+    ],
   ])('is refused with a lowered maxReceiveCount: %s', async (retry, error) => {
     const config = writeDefinitions({ queues: { orders: `retry: { ${retry} }` } });
     const orders = { maxReceiveCount: 700 };

@@ -142,14 +142,14 @@ export function limitsContract(
       ['set.at is an instance of Date', { set: { at: new Date(0) } }],
       ['set is an instance of Map', { set: new Map([['a', 1]]) }],
       ['set.list[1] is undefined', { set: { list: [1, undefined] } }],
-      ['set.p is a number beyond', { set: { p: 1e-200 } }],
+      ["set.p is a number that DynamoDB can't store", { set: { p: 1e-200 } }],
       ['set[""] has an empty name', { set: { '': 1 } }],
       ['set.counts[""] has an empty name', { set: { counts: { '': 1 } } }],
       ['set.text has half of a character', { set: { text: '😀'.slice(0, 1) } }],
       ['add.n is NaN', { add: { n: Number.NaN } }],
-      ['needs a number in each field of add', { add: { n: '1' } }],
-      ['needs an array in each field of append', { append: { list: 'a' } }],
-      ['needs an array of field names as remove', { remove: 'a' }],
+      ['needs a number in each field of "add"', { add: { n: '1' } }],
+      ['needs an array in each field of "append"', { append: { list: 'a' } }],
+      ['needs an array of field names in "remove"', { remove: 'a' }],
       ['at most 100 conditions', { when: Array(101).fill(present) }],
     ])('rejects a write before it checks its conditions: %s', async (reason, change) => {
       const { store, update } = await setUp();

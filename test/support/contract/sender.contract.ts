@@ -64,7 +64,7 @@ export function senderContract(
       ]);
 
       expect(results).toEqual([
-        { kind: 'refused', reason: expect.stringContaining('needs a standard queue') },
+        { kind: 'refused', reason: expect.stringContaining('must be a standard queue') },
         { kind: 'sent' },
       ]);
       expect((await arrived(1)).map(({ body }) => body)).toEqual(['B1']);

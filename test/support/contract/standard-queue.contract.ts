@@ -32,7 +32,7 @@ export function standardQueueContract(
     it.each([
       [{ delay: seconds(901) }, 'from 0 to 900, got 901'],
       [{ delay: milliseconds(1_500) }, 'whole seconds'],
-      [{ isEarly: true as const }, 'needs a FIFO queue or topic'],
+      [{ isEarly: true as const }, 'must be a FIFO queue or a FIFO topic'],
     ])('refuses a message with %j, and sends the others', async (timing, reason) => {
       const { sender, target, arrived } = await open();
 

@@ -63,7 +63,7 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
     expect(failures).toEqual([
       {
         code: 'stream-off',
-        message: `the table "${name}" (configured as "jobs") has no stream, so events and jobs would wait minutes for the timer. Enable it`,
+        message: `the table "${name}" (configured as "jobs") has no stream, so events and jobs would be delayed by minutes. Enable it`,
         repair: [
           `dynamodb update-table --table-name ${name} --stream-specification '{"StreamEnabled":true,"StreamViewType":"NEW_IMAGE"}'`,
         ],
