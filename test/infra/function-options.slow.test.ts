@@ -121,7 +121,7 @@ describe('native packages', () => {
     const { node } = new QueueFunction(createStack(), 'Thumbs', { entry, ...options }).function;
 
     const warnings = node.metadata.filter(({ type }) => type === 'aws:cdk:warning');
-    const text = new RegExp(`\\(zod\\) are installed on ${platform}-${arch}.*forceDockerBundling`);
+    const text = new RegExp(`\\(zod\\) are installed for ${platform}-${arch}.*forceDockerBundling`);
     expect(warnings).toMatchObject(warns ? [{ data: expect.stringMatching(text) }] : []);
   });
 

@@ -116,13 +116,15 @@ describe.each(['Table', 'TableV2'] as const)('an existing %s', (kind) => {
     ['PK (B), sk (S)', defineTable({ ...settings, sortKey: 'sk' })],
   ])('is refused for the keys %s', (keys, definition) => {
     expect(validate(definition, 'ttl')).toContain(
-      `PK (B), SK (N), but lanekeeper.config.ts uses it with ${keys}.`,
+      `PK (B), SK (N), but its defineTable in lanekeeper.config.ts has ${keys}.`,
     );
   });
 
   it('is refused if its time to live would never delete the removed rows of a projection', () => {
-    expect(validate(shop, 'expiresAt')).toMatch(/is expiresAt, but .* needs ttl/);
-    expect(validate(expiring)).toMatch(/is not set, but .* needs expiresAt/);
+    expect(validate(shop, 'expiresAt')).toMatch(
+      /is expiresAt, but .* expiry time of its rows to "ttl"/,
+    );
+    expect(validate(expiring)).toMatch(/is not set, but .* expiry time of its rows to "expiresAt"/);
   });
 });
 

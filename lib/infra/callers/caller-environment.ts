@@ -51,7 +51,7 @@ export function addTables(handler: lambda.Function, added: NameMap): void {
   if (replaced)
     throw fatal(
       'settings-conflict',
-      `${handler.node.path} already has the table "${replaced}" of another Lanekeeper. Use a separate function for each`,
+      `${handler.node.path} already has access to a table named "${replaced}" from another Lanekeeper construct, and can't use two tables with the same name. Use a separate function for each construct`,
     );
   variable.names = names;
   handler.addEnvironment(environmentVariables.tables, JSON.stringify(names));
@@ -152,6 +152,6 @@ function refuseToOverwrite(handler: lambda.Function, name: string, value: string
     return;
   throw fatal(
     'settings-conflict',
-    `${handler.node.path} already has another ${name}, which this grant would replace. Remove the variable`,
+    `${handler.node.path} already has the environment variable ${name} with another value, which this grant would replace. If you have set the variable yourself, remove it. If another Lanekeeper construct has set it, use a separate function for each construct`,
   );
 }

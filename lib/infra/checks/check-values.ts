@@ -49,7 +49,7 @@ export function checkResourceValues(path: string, props: object): void {
   for (const [setting, value] of resources)
     if (typeof value === 'string')
       throw settingFailure(
-        `${path}${setting} must be a construct, got "${value}". Import the resource with a from method of its class, such as Table.fromTableName or Key.fromKeyArn`,
+        `${path}${setting} must be a construct, got "${value}". Import the resource with a method such as Table.fromTableName or Key.fromKeyArn`,
       );
 }
 

@@ -38,7 +38,7 @@ export function checkExistingResources(
     {
       holds: jobsTable === undefined || jobsTable.tableStreamArn !== undefined,
       message:
-        'jobsTable has no stream, so no event would be published. Give it a stream with NEW_IMAGE. Import it with Table.fromTableAttributes and its tableStreamArn',
+        'jobsTable has no stream, so no event would be published. Give the table a stream with the view type NEW_IMAGE. If you import the table, use Table.fromTableAttributes and pass tableStreamArn',
     },
     {
       holds: topic === undefined || mayBeFifo(topic, topic.topicName),
@@ -161,7 +161,7 @@ function listPolicyRules(lanekeeper: Construct, props: LanekeeperProps, plan: Pl
       // another stack, that stack then depends on ours, while ours depends on it for the queue. An imported queue can't
       // cause such a cycle, because CDK ignores statements for it.
       holds: topic !== undefined || isImported(queue) || isInStack(queue),
-      message: `the policy of ${queue.node.path} must name the topic, which would make the two stacks depend on each other. Create a FIFO topic beside the queue, and pass it as topic`,
+      message: `the queue ${queue.node.path} is in another stack, so subscribing it to the SNS topic that Lanekeeper creates would make the two stacks depend on each other. Create a FIFO topic in the queue's stack, and pass it to Lanekeeper as the prop "topic"`,
     })),
   ];
 }

@@ -86,7 +86,7 @@ export function addRoleSizeCheck(role: iam.IRole, stack: Stack): void {
     const length = estimatePolicyLength(listInlinePolicyDocuments(role, stack));
     if (length <= maxInlinePolicyLength) return [];
     return [
-      `the role's inline policies will have about ${length} characters, but IAM allows ${maxInlinePolicyLength}. Use it for fewer functions or queues, or import it with mutable: false and write its policies yourself`,
+      `the role's inline policies will have about ${length} characters, but IAM allows ${maxInlinePolicyLength}. Use the role for fewer functions or queues, or import it with mutable: false and write its policies yourself`,
     ];
   });
 }

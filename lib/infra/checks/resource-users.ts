@@ -6,8 +6,8 @@ import { fatal } from '../../core/failures/failure.ts';
 const conflicts = {
   queue: "They would take each other's messages. Give each handler its own queue",
   deadLetterQueue: 'A redrive would mix up their messages. Give each handler its own',
-  jobsTable: 'Each relay would publish the events of both. Give each its own table',
-  bucket: "Their cleanups could delete each other's objects. Give each its own bucket",
+  jobsTable: 'Each construct would also publish the events of the other. Give each its own table',
+  bucket: "The two constructs could delete each other's objects. Give each its own bucket",
 } as const;
 
 interface ResourceUse {

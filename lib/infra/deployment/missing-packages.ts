@@ -40,7 +40,7 @@ export function warnOfMissingPackages(
     for (const path of loaded.filter((each) => matchesPackage(each, missing))) {
       Annotations.of(scope).addWarningV2(
         'lanekeeper:missing-package',
-        `the function "${name}" loads ${path} at its start, but only another function has that package in bundling.nodeModules. If it can't be bundled, "${name}" can't start. Load it inside run or handle, with await import('${path}'). If "${name}" uses it too, add it to functions.${name}.bundling.nodeModules`,
+        `the function "${name}" may fail to start, because it imports ${path}, which only another function lists in bundling.nodeModules. If "${name}" needs the package, add it to functions.${name}.bundling.nodeModules. Otherwise replace the import with await import('${path}') inside the code that uses the package`,
       );
     }
   }

@@ -99,6 +99,6 @@ export function warnOfNativePackages(
   if (nodeModules.length === 0 || forceDockerBundling || machine === target) return;
   Annotations.of(handler).addWarningV2(
     'lanekeeper:native-packages',
-    `bundling.nodeModules (${nodeModules.join(', ')}) are installed on ${machine}, but the function runs on ${target}, where their native code can't load. If they have any, set bundling.forceDockerBundling, or deploy from ${target}`,
+    `the packages in bundling.nodeModules (${nodeModules.join(', ')}) are installed for ${machine}, but the function runs on ${target}, where their native code can't load. If they contain native code, set bundling.forceDockerBundling, or deploy from ${target}`,
   );
 }

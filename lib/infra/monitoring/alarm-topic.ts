@@ -82,7 +82,7 @@ function listAccountRules(scope: Construct, topic: sns.ITopic): Rule[] {
   return [
     {
       holds: topic.node.root.node.findAll().some((node) => isPolicyOf(topic, node)),
-      message: `alarmTopic (${topic.node.path}) is in the account ${topic.env.account} and has no policy, so every alarm would be silent. Give it one, for example with enforceSSL: true`,
+      message: `alarmTopic (${topic.node.path}) is in another account (${topic.env.account}) and has no policy, so every alarm would be silent. Give the topic any policy, and lanekeeper will add the permission for its alarms. For example, enforceSSL: true creates a policy`,
     },
   ];
 }
@@ -100,7 +100,7 @@ function addToExistingPolicy(topic: sns.ITopic, statement: iam.PolicyStatement):
       else
         Annotations.of(node).addWarningV2(
           'lanekeeper:alarmTopicPolicy',
-          'This policy of the alarmTopic is plain JSON, so it must itself allow sns:Publish for cloudwatch.amazonaws.com. Otherwise every alarm is silent',
+          "lanekeeper can't add the permission for its alarms to this policy of the alarmTopic, because the policy is plain JSON instead of a PolicyDocument. Make sure that the policy allows sns:Publish for cloudwatch.amazonaws.com. Otherwise every alarm is silent",
         );
     },
   });

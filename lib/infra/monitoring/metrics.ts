@@ -57,7 +57,7 @@ export function findOwnMetric(
     );
   if (names !== undefined && !names.some((each) => each === name))
     throw settingFailure(
-      `the metric "${metric}" needs one of these names: ${names.join(', ') || 'none'}. Got ${typeof name === 'object' ? 'an object' : JSON.stringify(name)}`,
+      `the second argument of metric() must name the job, queue or function to measure, got ${typeof name === 'object' ? 'an object' : JSON.stringify(name)}. The metric "${metric}" exists for ${names.join(', ') || 'nothing in this config'}`,
     );
   // `watchOwn` adds lanekeeper's namespace, the dimensions and the statistic `Sum`.
   return createMetric(watchOwn(getConstructName(scope), metric, name));

@@ -12,7 +12,7 @@ export function isMonitored(
 ): boolean {
   const { monitoring, removalPolicy } = props;
   const neededBy = (['alarmTopic', 'dashboard'] as const).find((name) => props[name]);
-  const message = `${neededBy} has no effect with monitoring: false. Remove one of them`;
+  const message = `the prop "${neededBy}" has no effect with monitoring: false. Remove one of them`;
   if (neededBy && monitoring === false) throw fatal('settings-conflict', message);
   return monitoring ?? (removalPolicy !== RemovalPolicy.DESTROY || neededBy !== undefined);
 }

@@ -24,7 +24,7 @@ function buildSourceRule(
   );
   return {
     holds: kind === 'fifo-handler' || isOwnQueue,
-    message: `${node.path} is a second source, but a definition has the permissions, dead letters and alarms of only its own queue. Remove it. To read another queue, add a new definition to the config, and pass that queue as functions.NEW_NAME.queue. Don't pass it to a definition that is deployed, because that deletes its present queue`,
+    message: `${node.path} adds a second event source to a function that can handle only its own queue. Remove that event source. To read another queue, add a new defineQueue to the config, and pass the queue as the prop functions.NEW_NAME.queue. Don't set that prop for a name that is already deployed, because that deletes its current queue`,
   };
 }
 

@@ -68,6 +68,6 @@ export function warnOfUnknownJobs(scope: Construct, { workers, jobs }: Project):
     for (const job of awaitedJobs.filter((awaited) => !jobs.some((own) => own.name === awaited)))
       Annotations.of(scope).addWarningV2(
         'lanekeeper:unknownJob',
-        `consumer "${name}" waits for job "${job}", which is not in its config, so it would get none of that job's events. Add the job to the config, or pass the topic of the job's stack as the prop topic. If that stack publishes to this construct's topic, acknowledge this warning`,
+        `consumer "${name}" would get no events from job "${job}", because that job is not in the config. Add the job to the config. If another stack runs the job, both stacks must use the same SNS topic, so pass that stack's topic as the prop "topic". If they already share a topic, acknowledge this warning`,
       );
 }

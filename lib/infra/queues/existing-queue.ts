@@ -37,7 +37,7 @@ export function useExistingQueue(
   if (deadLetters !== undefined) return { queue, deadLetters };
   throw fatal(
     'settings-conflict',
-    `${owner.node.path}: the queue ${queue.node.path} has no known dead-letter queue. Give it one, and pass that as deadLetterQueue`,
+    `${owner.node.path}: the queue ${queue.node.path} has no known dead-letter queue. Give the queue a dead-letter queue, and also pass that one as the prop "deadLetterQueue"`,
   );
 }
 
@@ -57,7 +57,7 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
   addRules(owner, () => [
     {
       holds: owner.queue.queueArn !== owner.deadLetters.queueArn,
-      message: `queue and deadLetterQueue are both ${owner.queue.node.path}. Pass two different queues`,
+      message: `the props "queue" and "deadLetterQueue" are both ${owner.queue.node.path}. Pass two different queues`,
     },
     ...listQueueRules(owner, 'queue', queue, fifo),
     ...listQueueRules(owner, 'deadLetterQueue', findExistingDeadLetters(props), fifo),
@@ -85,11 +85,11 @@ function listQueueRules(
   return [
     {
       holds: !fifo || mayBeFifo(queue, queue.queueName),
-      message: `${setting} (${queue.node.path}) is a standard queue, which doesn't keep messages in order. Pass a FIFO queue. A QueueFunction also takes it with fifo: false`,
+      message: `${setting} (${queue.node.path}) is a standard queue, which doesn't keep messages in order. Pass a FIFO queue. If you use a QueueFunction and don't need the order, set fifo: false instead`,
     },
     {
       holds: fifo || !queue.fifo,
-      message: `${setting} (${queue.node.path}) is a FIFO queue, but fifo is false. Remove that setting, or pass a standard queue`,
+      message: `${setting} (${queue.node.path}) is a FIFO queue, but you have set fifo: false. Remove that setting, or pass a standard queue`,
     },
     ...problems.map(({ code, text, needed }) => ({
       holds: false,
@@ -127,6 +127,6 @@ function buildRedriveRule({ deadLetters }: QueueOwner, queue: sqs.Queue): Rule {
   const target = queue.deadLetterQueue?.queue;
   return {
     holds: target?.queueArn === deadLetters.queueArn,
-    message: `queue sends its dead letters to ${target?.node.path ?? 'no queue'}, but deadLetterQueue is ${deadLetters.node.path}. Use the same for both`,
+    message: `the redrive policy of ${queue.node.path} sends dead letters to ${target?.node.path ?? 'no queue'}, but the prop "deadLetterQueue" is ${deadLetters.node.path}. Use the same dead-letter queue in both places`,
   };
 }

@@ -31,7 +31,7 @@ export function checkQueueSenders(scope: Construct, { queue, deadLetters }: Hand
       // If EventBridge may send to `deadLetters`, we assume that the user has also made that queue the dead-letter
       // queue of an EventBridge rule.
       holds: !deadLetters.fifo || !listAdmittedServices(deadLetters).includes(eventBridge),
-      message: `${deadLetters.node.path} is the dead-letter queue of a rule, but EventBridge takes no FIFO queue for that. Give the rule a standard queue of its own`,
+      message: `${deadLetters.node.path} is the dead-letter queue of a rule, but EventBridge can't send dead letters to a FIFO queue. Give the rule a standard queue of its own`,
     },
   ]);
 }
@@ -105,7 +105,7 @@ function listSharedKeyRules({ encryptionMasterKey }: sqs.IQueue): Rule[] {
       const isCircular = usesSameKey && policy.includes(toJson(arn));
       return {
         holds: !isCircular,
-        message: `${key.node.path} encrypts ${sender.node.path} and names it in its policy, so CloudFormation can create neither first. Give ${sender.node.path} another key`,
+        message: `${sender.node.path} and its KMS key ${key.node.path} have a circular dependency, because the key's policy refers to ${sender.node.path}. Encrypt ${sender.node.path} with a different key than the queue that it sends to`,
       };
     });
 }
@@ -119,7 +119,7 @@ function listFifoRules(queue: sqs.IQueue): Rule[] {
   return [
     {
       holds: !services.includes('s3.amazonaws.com'),
-      message: `a bucket notifies ${queue.node.path}, but S3 notifies no FIFO queue. Set fifo: false, or send the bucket's events through an EventBridge rule`,
+      message: `a bucket notifies ${queue.node.path}, but S3 can't send notifications to a FIFO queue. Set fifo: false, or send the bucket's events through an EventBridge rule`,
     },
     {
       holds: !(needsDeduplicationId && services.includes(eventBridge)),
@@ -128,7 +128,7 @@ function listFifoRules(queue: sqs.IQueue): Rule[] {
     ...listSubscribedTopics(queue).map((topic) => ({
       // CDK can't always tell the type of an imported topic, so we refuse only a topic that is certainly standard.
       holds: mayBeFifo(topic, topic.topicName),
-      message: `${queue.node.path} subscribes to the standard topic ${topic.node.path}, which delivers to no FIFO queue. Set fifo: false, or use a FIFO topic`,
+      message: `${queue.node.path} subscribes to the standard topic ${topic.node.path}, which can't deliver to a FIFO queue. Set fifo: false, or use a FIFO topic`,
     })),
   ];
 }

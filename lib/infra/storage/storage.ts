@@ -145,7 +145,10 @@ export function restrictDeletes(
   props: SharedProps,
 ): void {
   if (cleanup.role === undefined)
-    throw fatal('role-missing', 'the cleanup function has no IAM role');
+    throw fatal(
+      'role-missing',
+      'the built-in Lambda function "cleanup" has no IAM role. This is a bug in lanekeeper, so please report it',
+    );
   // If the bucket is destroyed with its stack, CDK empties it by deleting object versions, so we must not deny that.
   const isTemporary = props.removalPolicy === RemovalPolicy.DESTROY;
   denyToAll(bucket, {

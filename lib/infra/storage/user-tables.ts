@@ -69,12 +69,12 @@ function listDefinitionRules(
   return [
     {
       holds: keys === expectedKeys,
-      message: `tables.${name} has the keys ${keys}, but ${configPath} uses it with ${expectedKeys}. Give defineTable the table's keys`,
+      message: `tables.${name} has the keys ${keys}, but its defineTable in ${configPath} has ${expectedKeys}. Change the keys in defineTable to match the table`,
     },
     {
       // The TTL attribute matters only if a projection, which updates the table from events, writes rows that expire.
       holds: !hasExpiringRows || timeToLive === timeToLiveAttribute,
-      message: `the timeToLiveAttribute of tables.${name} is ${timeToLive ?? 'not set'}, but a projection of ${configPath} needs ${timeToLiveAttribute}. Set the same on the table and in defineTable`,
+      message: `the timeToLiveAttribute of tables.${name} is ${timeToLive ?? 'not set'}, but a projection in ${configPath} writes the expiry time of its rows to "${timeToLiveAttribute}". Set the table's timeToLiveAttribute to "${timeToLiveAttribute}", or pass the table's existing timeToLiveAttribute to defineTable`,
     },
   ];
 }

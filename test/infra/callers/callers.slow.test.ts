@@ -78,7 +78,7 @@ describe('callers in another app', () => {
     };
 
     expect(publish(60)).not.toThrow();
-    expect(publish(100)).toThrow(/100 queues may need \d+ bytes, .* 8192.*fromAttributes/);
+    expect(publish(100)).toThrow(/100 queues take an estimated \d+ bytes, .* 8192.*fromAttributes/);
   });
 });
 
@@ -115,7 +115,7 @@ describe('Lanekeeper.fromAttributes', () => {
         .join(),
     ).not.toMatch(/job#\*|inputs\/\*/);
     expect(() => jobs.grantSubmit(role, ['cpy'])).toThrow(
-      'has "cpy", but Test/Jobs knows only copy',
+      /"cpy" was passed to grantSubmit, but Test\/Jobs has only these jobs: copy/,
     );
   });
 

@@ -114,11 +114,11 @@ describe('grantReadTables', () => {
   });
 
   it.each([
-    [['walets'], /grantReadTables has "walets", .* Choose one of .*wallets/],
-    [['jobs'], /grantReadTables has "jobs"/],
-    [[], /takes the names of tables, .* got \[\]/],
-    [undefined, /takes the names of tables/],
-    [uses, /takes the names of tables, .* got \[{"name":"wallets"}/],
+    [['walets'], /"walets" was passed to "grantReadTables", .* Choose one of .*wallets/],
+    [['jobs'], /"jobs" was passed to "grantReadTables"/],
+    [[], /must be a list of table names, .* got \[\]/],
+    [undefined, /must be a list of table names/],
+    [uses, /must be a list of table names, .* got \[{"name":"wallets"}/],
   ])('refuses what names none of your tables (%#)', (names, message) => {
     const stack = createStack();
     const role = createRole(stack, 'Api');
@@ -135,8 +135,12 @@ describe('grantReadTables', () => {
     shop.grantReadTables(api, ['wallets']);
     other.grantReadTables(api, ['Price_list']);
 
-    expect(() => other.grantReadTables(api, ['wallets'])).toThrow('has the table "wallets" of');
-    expect(() => shop.grantReadTables(own, ['wallets'])).toThrow('has another LANEKEEPER_TABLES');
+    expect(() => other.grantReadTables(api, ['wallets'])).toThrow(
+      'has access to a table named "wallets" from',
+    );
+    expect(() => shop.grantReadTables(own, ['wallets'])).toThrow(
+      'variable LANEKEEPER_TABLES with another value',
+    );
   });
 });
 
@@ -190,7 +194,7 @@ describe('a reader of tables in another app', () => {
 
     expect(parseTables(readEnvironment(api))).toEqual({ wallets: 'own-table' });
     expect(() => bare.grantReadTables(api, ['wallets'])).toThrow(
-      /has "wallets", but Test\/Bare knows no tables.* add it to the tables of the attributes/,
+      /"wallets" .* not among the tables of Test\/Bare \(none\).* add it to "tables" in your call of Lanekeeper\.fromAttributes/,
     );
   });
 });
@@ -232,9 +236,9 @@ describe('grantReadFiles', () => {
   });
 
   it.each([
-    [['cpoy'], /grantReadFiles has "cpoy"/],
-    [['*'], /grantReadFiles takes the names of jobs/],
-    [undefined, /grantReadFiles takes the names of jobs, as in \['export'\], got undefined/],
+    [['cpoy'], /"cpoy" was passed to "grantReadFiles"/],
+    [['*'], /grantReadFiles must be a list of job names/],
+    [undefined, /grantReadFiles must be a list of job names, such as \['export'\], got undefined/],
   ])('refuses the jobs %j', (names, message) => {
     const stack = createStack();
     const api = createFunction(stack, 'Api');

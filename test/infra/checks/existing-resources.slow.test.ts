@@ -226,7 +226,7 @@ describe('existing resources of a Lanekeeper', () => {
       }),
     ],
     [
-      'the policy of Data/Audit must name the topic',
+      'the queue Data/Audit is in another stack, so subscribing it to the SNS topic',
       (stack) => ({ functions: { audit: { queue: createQueue(stack, 'Audit') } } }),
     ],
     [
@@ -332,7 +332,7 @@ describe('the queue of a handler', () => {
       'queue is in the region us-east-1, but the stack is in eu-west-1',
       withArn('arn:aws:sqs:us-east-1:123456789012:orders.fifo'),
     ],
-    ['queue and deadLetterQueue are both Test/Queue', withArn(arn('sqs', 'orders-dead.fifo'))],
+    ['"queue" and "deadLetterQueue" are both Test/Queue', withArn(arn('sqs', 'orders-dead.fifo'))],
     ['has no known dead-letter queue', (stack) => ({ queue: importQueues(stack, 'orders').queue })],
     [
       'visibility timeout of 360 s, but the timeout of its function calls for 720 s',
@@ -354,7 +354,7 @@ describe('the queue of a handler', () => {
       (stack) => ({ deadLetterQueue: new sqs.Queue(stack, 'Dead', { fifo: true }) }),
     ],
     [
-      'to Test/QueueDead, but deadLetterQueue is Test/orders-dead',
+      'to Test/QueueDead, but the prop "deadLetterQueue" is Test/orders-dead',
       (stack) => ({ ...importQueues(stack, 'orders'), queue: createQueue(stack, 'Queue') }),
     ],
     [

@@ -45,12 +45,12 @@ describe('an unknown setting', () => {
 describe('a name that the config does not have', () => {
   it.each<[string, TestProps]>([
     [
-      'functions has "cpy", which lanekeeper.config.ts doesn\'t have. Choose one of copy, audit, relay',
+      '"cpy" was passed to "functions", but is not in lanekeeper.config.ts. Choose one of copy, audit, relay',
       { functions: { cpy: {} } },
     ],
-    ['functions has "schedules"', { functions: { schedules: {} } }],
+    ['"schedules" was passed to "functions"', { functions: { schedules: {} } }],
     [
-      'tables has "messages", which lanekeeper.config.ts doesn\'t have. Remove it',
+      '"messages" was passed to "tables", but is not in lanekeeper.config.ts. Remove it',
       { tables: { messages: importTable(createStack()) } },
     ],
   ])('is refused: %s', (message, props) => {
@@ -60,10 +60,10 @@ describe('a name that the config does not have', () => {
   it.each([
     [
       ['audit'],
-      'grantSubmit has "audit", which lanekeeper.config.ts doesn\'t have. Choose one of copy,',
+      '"audit" was passed to "grantSubmit", but is not in lanekeeper.config.ts. Choose one of copy,',
     ],
-    [[copyJob], 'grantSubmit takes the names of jobs'],
-    [[], 'grantSubmit takes the names of jobs'],
+    [[copyJob], 'grantSubmit must be a list of job names'],
+    [[], 'grantSubmit must be a list of job names'],
   ])('is refused by grantSubmit (%#)', (names, message) => {
     const lanekeeper = createLanekeeper({ monitoring: false });
 
@@ -94,10 +94,10 @@ describe('a setting that the construct would replace or ignore', () => {
       { functions: { copy: { memorySize: 256 } } },
     ],
     [
-      'functions.timer can mean the built-in function, or job "timer"',
+      'functions.timer is ambiguous, because one of lanekeeper\'s built-in functions has the same name as job "timer"',
       { jobs: [defineEmptyJob('timer')], functions: { timer: {} } },
     ],
-    ['config must be the path of the config', { config: {} as never }],
+    ['"config" must be the path of your config', { config: {} as never }],
   ])('is refused: %s', (message, props) => {
     expect(() => createLanekeeper(props)).toThrow(message);
   });

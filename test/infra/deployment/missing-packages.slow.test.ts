@@ -35,9 +35,9 @@ describe('a package in the nodeModules of one job', () => {
   ])('gets a warning for each other function that loads it %s', (_, code) => {
     expect(listWarnings(code)).toEqual([
       expect.stringMatching(
-        /"album" loads csv-parse.*await import\('csv-parse.*functions\.album\./,
+        /"album" may fail to start, because it imports csv-parse.*functions\.album\..*await import\('csv-parse/,
       ),
-      expect.stringContaining('"schedules" loads csv-parse'),
+      expect.stringContaining('"schedules" may fail to start, because it imports csv-parse'),
     ]);
   });
 
@@ -58,7 +58,9 @@ describe('a package in the nodeModules of one job', () => {
       functions: { album: { layers } },
     });
 
-    expect(warnings).toEqual([expect.stringContaining('"schedules" loads csv-parse')]);
+    expect(warnings).toEqual([
+      expect.stringContaining('"schedules" may fail to start, because it imports csv-parse'),
+    ]);
   });
 
   it("doesn't stop the synthesis of functions that need their esbuildArgs", () => {

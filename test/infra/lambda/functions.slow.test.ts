@@ -94,7 +94,7 @@ describe('grantSubmit', () => {
     caller.addEnvironment('LANEKEEPER_TABLES', '{"own":"own-table"}');
 
     expect(() => lanekeeper.grantSubmit(caller)).toThrow(
-      'Test/Caller already has another LANEKEEPER_TABLES',
+      'Test/Caller already has the environment variable LANEKEEPER_TABLES with another value',
     );
   });
 });

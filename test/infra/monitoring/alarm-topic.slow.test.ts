@@ -72,7 +72,7 @@ describe('CloudWatch may notify an alarm topic', () => {
     };
 
     expect(addTopic(true)()).toEqual([publish]);
-    expect(addTopic(false)).toThrow('is in the account 222222222222 and has no policy');
+    expect(addTopic(false)).toThrow('is in another account (222222222222) and has no policy');
   });
 
   it('beside a policy whose topics are known only at deployment', () => {
@@ -126,7 +126,9 @@ describe('an alarm topic that CloudWatch cannot notify', () => {
     toTemplate(stack);
 
     expect(node.metadata).toContainEqual(
-      expect.objectContaining({ data: expect.stringContaining('must itself allow sns:Publish') }),
+      expect.objectContaining({
+        data: expect.stringContaining('Make sure that the policy allows sns:Publish'),
+      }),
     );
   });
 

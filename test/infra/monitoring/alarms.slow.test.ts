@@ -153,8 +153,8 @@ describe('monitoring', () => {
   });
 
   it.each([
-    ['failed', undefined, 'needs one of these names: slow, render, greet, pay. Got undefined'],
-    ['failed', 'orders', 'Got "orders"'],
+    ['failed', undefined, 'got undefined. The metric "failed" exists for slow, render, greet, pay'],
+    ['failed', 'orders', 'got "orders"'],
     ['events-late', 'pay', 'Remove the name "pay"'],
     ['job-failed', 'pay', 'there is no metric "job-failed". Use one of: succeeded, failed'],
   ])('refuses the metric %s of %s, which would never have data', (metric, name, message) => {
@@ -196,10 +196,10 @@ describe('monitoring', () => {
     const alarmTopic = new sns.Topic(createStack(), 'OnCall');
 
     expect(() => synthesizeWorker({ monitoring: false, alarmTopic })).toThrow(
-      'alarmTopic has no effect with monitoring: false',
+      '"alarmTopic" has no effect with monitoring: false',
     );
     expect(() => createLanekeeper({ monitoring: false, dashboard: true })).toThrow(
-      'dashboard has no effect',
+      '"dashboard" has no effect',
     );
   });
 });

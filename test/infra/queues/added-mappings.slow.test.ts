@@ -19,7 +19,9 @@ describe('an event source that is added to the function of a definition', () => 
 
     createLanekeeper({ queues }, stack).function(name).addEventSource(source);
 
-    expect(() => toTemplate(stack)).toThrow(/old.* is a second source.* add a new definition/);
+    expect(() => toTemplate(stack)).toThrow(
+      /old.* adds a second event source.* add a new defineQueue/,
+    );
   });
 
   it('can become the queue of a new definition, as the error advises', () => {

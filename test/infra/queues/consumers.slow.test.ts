@@ -18,7 +18,9 @@ describe('a consumer of a job that is not in its config', () => {
     ['it names the event type', { jobs: [], consumers: [withSchema] }],
   ])('gets one warning if %s', (_, props) => {
     expect(listWarnings(createLanekeeper(props))).toEqual([
-      expect.stringMatching(/^consumer "audit" waits for job "copy", .* the prop topic/),
+      expect.stringMatching(
+        /^consumer "audit" would get no events from job "copy", .* the prop "topic"/,
+      ),
     ]);
   });
 

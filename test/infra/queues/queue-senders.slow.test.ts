@@ -82,7 +82,7 @@ describe('a QueueFunction with fifo: false', () => {
 
     expect(check(standard)).not.toThrow();
     expect(check((stack) => importQueues(stack, 'orders'))).toThrow(
-      'queue (Test/orders) is a FIFO queue, but fifo is false',
+      'queue (Test/orders) is a FIFO queue, but you have set fifo: false',
     );
   });
 
@@ -95,7 +95,7 @@ describe('a QueueFunction with fifo: false', () => {
 
 describe('an AWS service that sends to a QueueFunction', () => {
   it.each<[string, Connect]>([
-    ['S3 notifies no FIFO queue. Set fifo: false', bucket],
+    ["S3 can't send notifications to a FIFO queue. Set fifo: false", bucket],
     ['Set contentBasedDeduplication: true', rule],
     ['the standard topic Test/Topic', topic(false)],
   ])('is refused if nothing would arrive: %s', (message, connect) => {
@@ -193,7 +193,7 @@ describe('a sender that has the same key as the queue', () => {
     ['bucket', bucketWithKey],
     ['topic', topicWithKey],
   ])('is refused if it is a %s, and works with another key', (_, connect) => {
-    expect(() => synthesizeWithKey(connect)).toThrow('Give Test/Sender another key');
+    expect(() => synthesizeWithKey(connect)).toThrow('Encrypt Test/Sender with a different key');
     expect(() => synthesizeWithKey(connect, { isShared: false })).not.toThrow();
   });
 
