@@ -59,7 +59,7 @@ function checkMaxReceiveCount(count: number = sqsMaximum.receiveCount): void {
 function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
   if (typeof handler !== 'function')
     throw settingFailure(
-      `handlers["${name}"] must be a Lambda handler, such as the result of fifoHandler, got ${typeof handler}. List a definition in queues`,
+      `handlers["${name}"] must be a Lambda handler, such as the result of fifoHandler, got ${typeof handler}. If this is the result of defineQueue, list it in the setting "queues" instead`,
     );
   return {
     ...resolveFunctionSettings(`queue "${name}"`, {}),

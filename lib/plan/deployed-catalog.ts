@@ -59,7 +59,7 @@ function parseCatalogJobs(json: string): readonly CatalogJob[] {
   if (Array.isArray(jobs) && jobs.every(isJob)) return jobs;
   throw malformedVariableFailure(
     environmentVariables.catalog,
-    `the list of jobs from "commandLine" in the manifest, got ${json.slice(0, 100)}`,
+    `a JSON list of jobs, got ${json.slice(0, 100)}. Copy the variable's value from commandLine.environment in .lanekeeper/build/manifest.json`,
   );
 }
 

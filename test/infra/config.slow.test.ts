@@ -208,7 +208,7 @@ describe('a config that cannot be deployed', () => {
         'pay.ts': jobFile('pay', '', 'const path = process.env.PATH.length;'),
         ...configFile(['pay']),
       },
-      /can't be loaded: .*\n {2}at .*pay\.ts:2\n {4}const path = .*\n.*Create clients and read files on first use.*bundling\.nodeModules/,
+      /can't be loaded: .*\n {2}at .*pay\.ts:2\n {4}const path = .*\n.*create clients and read files on first use.*\n.*\n.*bundling\.nodeModules/,
     ],
     [
       'ends its process',
@@ -216,12 +216,12 @@ describe('a config that cannot be deployed', () => {
         'pay.ts': jobFile('pay', '', "console.error('no key'); process.exit(1);"),
         ...configFile(['pay']),
       },
-      /its process ended early .* no key/,
+      /the process that imports the config exited early, .* no key/,
     ],
     [
       'defines a job itself',
       { 'lanekeeper.config.ts': `${imports} export default { jobs: [${formatJob('pay')}] };` },
-      /no other file exports "pay".* Move the definition to a file of its own/,
+      /"pay" is not exported from any file besides the config.* Move the definition to a file of its own/,
     ],
     [
       'has one name twice',
@@ -278,7 +278,7 @@ describe('a config that cannot be deployed', () => {
         ),
         ...configFile(['bill', 'pay']),
       },
-      /pay\.ts can't be loaded first.* is undefined.*\n {2}at .*bill\.ts:3\n.*\n.*Move what/,
+      /pay\.ts throws when it is imported before the other files.* is undefined.*\n {2}at .*bill\.ts:3\n.*\n.*Move the code that it needs/,
     ],
     [
       'uses a job that has the name of another one',
@@ -287,7 +287,7 @@ describe('a config that cannot be deployed', () => {
         'refund.ts': `${imports} export const refund = ${formatJob('pay')};`,
         ...configFile(['refund', 'bill']),
       },
-      /bill\.ts uses job "pay" in .*pay\.ts, but the config lists job "pay" in .*refund\.ts.* Rename/,
+      /the config lists job "pay" in .*refund\.ts, and .*bill\.ts uses job "pay" in .*pay\.ts.* Rename/,
     ],
     ...['group: String', 'limit: { concurrency: 1 }'].map((line): [string, Files, RegExp] => [
       `uses a declaration that lacks the job's ${line}`,
@@ -298,7 +298,7 @@ describe('a config that cannot be deployed', () => {
         'bill.ts': jobFile('bill', 'uses: [pay]', "import { pay } from './contract.ts';"),
         ...configFile(['pay', 'bill']),
       },
-      /bill\.ts uses job "pay" in .*contract\.ts, whose group or limit differs .*pay\.ts.* defineJob\(declaration/,
+      /different groups or limits: .*pay\.ts, and .*bill\.ts uses job "pay" in .*contract\.ts.* defineJob\(declaration/,
     ]),
     [
       'has names that differ only in case, whose entries would be one file on macOS',
@@ -323,7 +323,7 @@ describe('a config that cannot be deployed', () => {
     [
       'has an entry for an unknown name',
       { ...pay, ...configFile(['pay'], "entries: { pya: 'pay.ts' }") },
-      /entries has "pya", but there are only functions for pay/,
+      /"entries" has the unknown name "pya"\. Use one of: pay/,
     ],
     [
       'has an entry without a handler',

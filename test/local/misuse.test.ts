@@ -26,7 +26,9 @@ describe('a fault that could never trigger', () => {
     await using local = await startLocal({});
     const target = { functionName: 'relay', worker: 1, step: 1, [field]: 0 };
 
-    expect(() => local.faults.crash(target)).toThrow(`${field} is counted from 1, got 0`);
+    expect(() => local.faults.crash(target)).toThrow(
+      `"${field}" of an injected fault must be an integer of at least 1, got 0`,
+    );
   });
 });
 
@@ -35,7 +37,7 @@ describe('an entry of handlers', () => {
     const orders = defineQueue({ name: 'orders', schema: v.string(), handle: async () => {} });
 
     await expect(startLocal({ handlers: { orders: orders as never } })).rejects.toThrow(
-      /^handlers\["orders"\] must be a Lambda handler, .* got object\. List a definition in queues$/,
+      /^handlers\["orders"\] must be a Lambda handler, .* got object\. If this is the result of defineQueue, list it in the setting "queues" instead$/,
     );
   });
 });

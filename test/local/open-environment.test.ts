@@ -54,5 +54,7 @@ it('lets a reader of tables use the newest open environment, and none after disp
 it('tells a reader that a table exists only if a definition uses it', async () => {
   await using _local = await startLocal({ jobs: [greet] });
 
-  await expect(tables.get(wallets, ada)).rejects.toThrow('does not exist. Add it to the uses');
+  await expect(tables.get(wallets, ada)).rejects.toThrow(
+    'does not exist. Add it to the setting "uses"',
+  );
 });

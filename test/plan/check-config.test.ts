@@ -45,7 +45,7 @@ it('a second postgres in uses is refused, also behind that of the config', () =>
   const postgres = create();
   const queues = [queue('orders', [postgres, create()])];
 
-  expect(() => checkConfig({ postgres, queues })).toThrow('uses another postgres');
+  expect(() => checkConfig({ postgres, queues })).toThrow('two different calls of createPostgres');
 });
 
 describe('a config is refused', () => {
@@ -69,7 +69,7 @@ describe('a config is refused', () => {
     [
       'a queue with the name of a job’s queue',
       { jobs: [payout], queues: [queue('job-payout')] },
-      'queue "job-payout" has the name of the queue of job "payout"',
+      'queue "job-payout" has the same name as the SQS queue that lanekeeper creates for job "payout"',
     ],
     [
       'two names that differ only in case',
@@ -94,7 +94,7 @@ describe('a config is refused', () => {
     [
       'a consumer that fills gaps, but no jobs',
       { consumers: [overview] },
-      'consumer "overview" fills gaps from the jobs table, but the config has no jobs',
+      'consumer "overview" has a projection that reads missed events from the jobs table, but the config has no jobs',
     ],
     [
       'a consumer of an event that its job never publishes',
@@ -104,7 +104,7 @@ describe('a config is refused', () => {
     [
       'a table with a dot in its name',
       { queues: [queue('a', [defineTable({ name: 'a.b', item, partitionKey: 'id' })])] },
-      'queue "a" uses the table "a.b". Give it a name that starts with a letter',
+      'queue "a" uses a table with the invalid name "a.b". Give the table a name that starts with a letter',
     ],
     [
       'a job that a job uses, but that is not listed',
@@ -152,7 +152,7 @@ describe('a config is refused', () => {
     [
       'queues by name',
       { queues: { a: queue('a') } as never },
-      'queues must be a list of what defineQueue returns, got object',
+      '"queues" must be a list of what defineQueue returns, got object',
     ],
   ])('by every tool if it has %s', async (_, config, message) => {
     await expect(startLocal(config)).rejects.toThrow(message);

@@ -98,8 +98,10 @@ it('sentTo refuses a misspelt target, and one whose handler takes the messages',
   const shop = createShop(adapter);
   await using local = await startLocal({ postgres: shop.postgres, queues: [defineNotes(shop)] });
 
-  expect(() => local.sentTo('audits')).toThrow(/no target "audits". Its targets are: .*audit/);
-  expect(() => local.sentTo('notes')).toThrow('leave its queue out of startLocal');
+  expect(() => local.sentTo('audits')).toThrow(
+    /target "audits", which is not in .* The known targets are: .*audit/,
+  );
+  expect(() => local.sentTo('notes')).toThrow('leave the queue out of startLocal');
 });
 
 describe('the relay', () => {
@@ -326,7 +328,9 @@ describe('the config', () => {
   it('must have the postgres that its definitions use', async () => {
     const queues = [defineNotes(createShop(adapter))];
 
-    await expect(startLocal({ queues })).rejects.toThrow('Add postgres to the config');
+    await expect(startLocal({ queues })).rejects.toThrow(
+      /the setting "postgres", .* Add that setting to the config/,
+    );
     const { postgres } = createShop(adapter);
     await expect(startLocal({ postgres, queues })).rejects.toThrow('Call createPostgres once');
   });

@@ -33,7 +33,9 @@ describe('a target of the outbox that may write to a table', () => {
     async (settings) => {
       await expect(start(settings)).rejects.toMatchObject({
         code: 'config-invalid',
-        message: expect.stringMatching(/queue "notes" may write to table "wallets".*readOnly/),
+        message: expect.stringMatching(
+          /queue "notes" could write to table "wallets" twice.*readOnly/s,
+        ),
       });
     },
   );

@@ -76,7 +76,10 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
     const { activity } = this.#settings;
     if (!this.#sandboxes.some(isFree)) this.#addWorker();
     const sandbox = this.#sandboxes.find(isFree);
-    if (sandbox === undefined) throw new Error(`${this.name} is throttled: all workers are busy`);
+    if (sandbox === undefined)
+      throw new Error(
+        `the simulated Lambda function "${this.name}" was throttled, because it is already running its maximum of ${this.#settings.workers} invocations. The batch will be retried`,
+      );
     // Both the start and the end of an invocation count as activity.
     activity.count += 1;
     sandbox.isRunning = true;

@@ -15,7 +15,7 @@ import type { CreateHandler } from './lambda-function.ts';
 /** From the Lambda developer guide, "Use Lambda recursive loop detection to prevent infinite loops". */
 const maxInvocationsPerChain = 16;
 
-export const recursiveLoopAdvice = `Lambda stopped it as a recursive loop: its chain of messages has invoked the function ${maxInvocationsPerChain} times. Instead of sending a new message, return retryLater or submit a job`;
+export const recursiveLoopAdvice = `Lambda stopped this message as a recursive loop, because the chain of messages that led to it has invoked the same function ${maxInvocationsPerChain} times. Instead of sending a new message, return retryLater or submit a job`;
 
 /** Wraps a queue's handler, so that it passes its chain on to the messages that it sends, and throws in a loop. */
 export function detectRecursiveLoops(

@@ -234,7 +234,7 @@ export class MemoryStore implements Store {
     const names = [...this.#tables.keys()].join(', ');
     throw unavailable(
       'table-unknown',
-      `table "${name}" does not exist. Add it to the uses of a job, a queue or a consumer, or use one of: ${names}`,
+      `table "${name}" does not exist. Add it to the setting "uses" of a job, a queue or a consumer, or use one of: ${names}`,
     );
   }
 }
@@ -264,7 +264,7 @@ function checkSizes(rows: readonly (Row | undefined)[]): void {
   if (total > maxTransactionBytes)
     throw fatal(
       'commit-too-large',
-      `a commit can have at most ${maxTransactionBytes} bytes, got ${total}`,
+      `the rows of one DynamoDB transaction can have at most ${maxTransactionBytes} bytes together, got ${total}. Make the rows smaller, for example by keeping large values in S3`,
     );
 }
 

@@ -8,7 +8,10 @@ export function checkFaultTarget(target: FaultTarget, names: KnownNames | undefi
   for (const field of ['worker', 'nth', 'step']) {
     const value = toFields(target)[field] ?? 1;
     if (!Number.isInteger(value) || Number(value) < 1)
-      throw fatal('fault-invalid', `a fault's ${field} is counted from 1, got ${value}`);
+      throw fatal(
+        'fault-invalid',
+        `the setting "${field}" of an injected fault must be an integer of at least 1, got ${value}`,
+      );
   }
 }
 
