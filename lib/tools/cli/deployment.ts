@@ -169,8 +169,7 @@ export async function configureSdk(env: Shell['env'], options: DeploymentOptions
   if (options.endpoint !== undefined) env['AWS_ENDPOINT_URL'] = parseEndpoint(options.endpoint);
   if (options.region !== undefined) env['AWS_REGION'] = options.region;
   if (env['AWS_ENDPOINT_URL'] !== undefined) setEmulatorDefaults(env);
-  if (!namesDeployment(env, options))
-    throw createUnnamedFailure('Or start "lanekeeper dev" in this folder');
+  if (!namesDeployment(env, options)) throw createUnnamedFailure();
   await requireRegion();
 }
 
@@ -199,13 +198,11 @@ export function namesDeployment(env: Shell['env'], { stack }: DeploymentOptions)
   return stack !== undefined || [tables, bucket, targets].some((name) => env[name] !== undefined);
 }
 
-/** Creates the error for a command that names no deployment. `alternative` is a last sentence of advice. */
-export function createUnnamedFailure(alternative: string): Failure {
+/** Creates the error for a command that names no deployment. `advice` holds further sentences to append. */
+export function createUnnamedFailure(...advice: readonly string[]): Failure {
   const { tables, bucket, targets } = environmentVariables;
-  return fatal(
-    'resources-unnamed',
-    `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. ${alternative}`,
-  );
+  const message = `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. To work locally, start "lanekeeper dev" in this folder`;
+  return fatal('resources-unnamed', [message, ...advice].join('. '));
 }
 
 /**

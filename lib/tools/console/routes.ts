@@ -130,7 +130,10 @@ function createMemoryRoutes(consoleSource: ConsoleSource) {
   const answer = createAnswerer(consoleSource);
   function getMemory(): Memory {
     if (consoleSource.memory !== undefined) return consoleSource.memory;
-    throw fatal('request-invalid', 'this exists only in "lanekeeper dev" without --endpoint');
+    throw fatal(
+      'request-invalid',
+      'the console can show this data only for the in-memory queues and tables of lanekeeper dev. Start "lanekeeper dev" without --endpoint, and open its console',
+    );
   }
   return new Hono()
     .get('/messages', (c) =>
@@ -175,7 +178,8 @@ function createActionRoutes(consoleSource: ConsoleSource) {
   return new Hono()
     .use(async (c, next) => {
       if (consoleSource.canWrite) return next();
-      const message = 'this console is read-only. Start it again with --write, or use the terminal';
+      const message =
+        'this web console is read-only. Start it again with --write, or make the change with the lanekeeper command in your terminal';
       return c.json(toRefusal(consoleSource, fatal('read-only', message)), 403);
     })
     .post('/job', validate('json', schemas.jobAction), (c) =>

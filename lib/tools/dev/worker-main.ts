@@ -123,7 +123,10 @@ function answerCalls(calls: ProjectCalls): void {
     const { id, method, args } = message;
     const answer = await encodeAnswer(() => {
       const call = calls[method];
-      if (call === undefined) throw new TypeError(`this config has no postgres to run ${method}`);
+      if (call === undefined)
+        throw new TypeError(
+          `lanekeeper dev can't query PostgreSQL, because your config doesn't have the setting "postgres". Set it to the result of createPostgres`,
+        );
       return Reflect.apply(call, calls, decode<[]>(args));
     });
     send({ kind: 'checked', id, answer });

@@ -197,7 +197,7 @@ async function callWorker<Result>(
   if (answer !== undefined) return decodeAnswer(answer);
   throw unavailable(
     'worker-missing',
-    'no worker has answered, and only a worker has your code. Look at the terminal of lanekeeper dev, and try again',
+    `this request needs your code, but the process in which lanekeeper dev runs that code has stopped, or did not respond within ${formatDuration(callTimeout)}. Fix any error that the terminal of lanekeeper dev shows, and try again`,
   );
 }
 
@@ -232,11 +232,19 @@ function startProcess(settings: ProcessSettings, task?: WorkerTask) {
       reject(unavailable('postgres-owned', reason)),
     );
     const cancelAlarm = systemClock.alarm(addDuration(systemClock.now(), loadTimeout), () =>
-      reject(new Error(`the code did not load within ${formatDuration(loadTimeout)}`)),
+      reject(
+        new Error(
+          `your config did not load within ${formatDuration(loadTimeout)}. Look for code that hangs while it is imported, such as a top-level await`,
+        ),
+      ),
     );
     void exitReason.then((reason) => {
       cancelAlarm();
-      reject(new Error(`the process ended with ${reason} while loading the code`));
+      reject(
+        new Error(
+          `the process that loads your config ended with ${reason}. Look for an error above, or for code that calls process.exit while it is imported`,
+        ),
+      );
     });
   });
   return { child, ready, exitReason };

@@ -112,7 +112,7 @@ export async function checkConcurrency(
     'quota-code': 'L-B99A9384',
     'desired-value': String(queueConcurrency + 1_000),
   });
-  const message = `the account may run ${quota} invocations at once, and the queues may take ${queueConcurrency}. So a backlog can throttle all other functions, such as the relay. Lower maxConcurrency, or raise the quota`;
+  const message = `a backlog in your queues could throttle all other Lambda functions, because the account's quota is ${quota} concurrent invocations, and the queues can use up to ${queueConcurrency}. Lower their maxConcurrency, or raise the quota`;
   return [{ level: 'warning', code: 'concurrency-quota-low', message, repair: [call] }];
 }
 
@@ -123,7 +123,7 @@ export async function checkTimerRule(
 ): Promise<readonly Finding[]> {
   const sdk = await importEventBridge();
   const consequence =
-    'so jobs never continue after long waits, and what the relay misses is not repeated';
+    'so jobs never continue after long waits, and messages and events that could not be sent are not retried';
   const client = new sdk.EventBridgeClient(config);
   const { RuleNames = [] } = await access(timer, 'events:ListRuleNamesByTarget', () =>
     client.send(new sdk.ListRuleNamesByTargetCommand({ TargetArn: timer.id })),

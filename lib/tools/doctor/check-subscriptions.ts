@@ -61,7 +61,7 @@ function checkAttributes(
   // needs all events of a job. It treats an event that was filtered out as missing (a *gap*).
   if (FilterPolicy && FilterPolicy !== '{}') {
     const problem =
-      'has a subscription with a filter policy. Remove it if the consumer has a delta projection, which takes a filtered event for a gap';
+      'has a subscription with a filter policy. Remove it if the consumer has a delta projection, which would treat the filtered events as missing';
     findings.push(createFinding(queue, 'subscription-filter', problem, 'warning'));
   }
   return findings;

@@ -105,7 +105,7 @@ describe('the server of lanekeeper dev', () => {
 
   it('refuses a web page, even one with the token', async () => {
     expect(await call({})).toMatch(/^200 /);
-    expect(await call({ origin: new URL(services.url).origin })).toMatch(/^403 .*web page/);
+    expect(await call({ origin: new URL(services.url).origin })).toMatch(/^403 .*from a browser/);
   });
 
   it('refuses another version, and names both', async () => {
@@ -203,7 +203,7 @@ describe('a producer with the AWS SDK', () => {
       'QueueDoesNotExist',
       /one of: orders\.fifo/,
     ],
-    [{ QueueUrl: QueueUrl.replace('token', 'guess') }, 'AccessDenied', /the whole URL/],
+    [{ QueueUrl: QueueUrl.replace('token', 'guess') }, 'AccessDenied', /Use the whole URL/],
   ])('is refused with %j', async (change, name, text) => {
     await expect(sqs.send(new SendMessageCommand({ ...message, ...change }))).rejects.toMatchObject(
       {

@@ -23,7 +23,7 @@ function load(code: string, loadTimeout?: Duration, emit = (_: DevEvent) => {}) 
 describe('a process with the project’s code', () => {
   it.each([
     ['throw Object.create(null);', '[Object: null prototype] {}'],
-    ['process.exit(3);', 'the process ended with code 3 while loading the code'],
+    ['process.exit(3);', 'the process that loads your config ended with code 3'],
   ])('reports a config that runs %s', async (code, message) => {
     await expect(load(code)).rejects.toThrow(message);
   });
@@ -52,6 +52,8 @@ describe('a process with the project’s code', () => {
   });
 
   it('gives up if the config never finishes loading', async () => {
-    await expect(load('for (;;);', seconds(2))).rejects.toThrow('the code did not load within 2 s');
+    await expect(load('for (;;);', seconds(2))).rejects.toThrow(
+      'your config did not load within 2 s',
+    );
   });
 });

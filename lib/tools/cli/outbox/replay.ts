@@ -73,7 +73,9 @@ job could not be read.`,
     const { group } = options;
     const consumers = options.for?.split(',');
     if (options.as !== undefined && consumers === undefined)
-      throw usageError('--as needs --for, with the consumers that process the events again');
+      throw usageError(
+        '--as works only together with --for. Name the consumers that should process the events again, as in --for mail,audit',
+      );
     const rate = parseInteger('--rate', options.rate);
     const deployment = await connect(shell, options);
     const { source } = deployment;

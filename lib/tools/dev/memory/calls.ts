@@ -110,7 +110,7 @@ class Cursors {
     if (reader === undefined)
       throw fatal(
         'cursor-expired',
-        'lanekeeper dev has forgotten this unfinished read, for example because it was restarted. Read again from the start',
+        'lanekeeper dev can no longer return the next page of this query or download, for example because it was restarted. Start the query or download again',
       );
     this.close(cursor);
     return this.#readPage(reader.iterator, reader.pageSize);

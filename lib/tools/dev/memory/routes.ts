@@ -59,7 +59,8 @@ export function createServiceRoutes(
 /** Returns the reason for refusing a call from lanekeeper's own client, or `undefined` if the call is allowed. */
 function findRefusal(headers: Headers, hasToken: boolean, version: string): string | undefined {
   // Browsers send an `Origin` header with every POST, so this blocks websites, even if they have learnt the token.
-  if (headers.has('origin')) return 'lanekeeper dev accepts no calls from a web page';
+  if (headers.has('origin'))
+    return 'lanekeeper dev refuses calls from a browser. Call it from your server code instead';
   if (!hasToken)
     return 'the token in LANEKEEPER_DEV is not that of the lanekeeper dev at this port. Load the .lanekeeper/dev.env of its folder again';
   const theirVersion = headers.get(versionHeader);

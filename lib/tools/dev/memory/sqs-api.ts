@@ -55,12 +55,15 @@ export async function answerSqsRequest(
 async function runAction(services: MemoryServices, token: string, request: Request) {
   // Browsers send an `Origin` header with every POST, so this check blocks websites.
   if (request.headers.has('origin'))
-    throw fatal('AccessDenied', 'lanekeeper dev accepts no messages from a web page');
+    throw fatal(
+      'AccessDenied',
+      'lanekeeper dev refuses SQS requests from a browser, which it recognizes by the Origin header. Send the message from your server code instead',
+    );
   const action = request.headers.get('x-amz-target') ?? 'a request without X-Amz-Target';
   if (!/^AmazonSQS\.SendMessage(Batch)?$/.test(action))
     throw fatal(
       'UnsupportedOperation',
-      `lanekeeper dev answers only SQS's SendMessage and SendMessageBatch, got ${action}. For the rest of AWS, start it with --endpoint and an emulator`,
+      `lanekeeper dev supports only SQS's SendMessage and SendMessageBatch, got ${action}. For the rest of AWS, start it with --endpoint and an emulator`,
     );
   const input = tryParseJson(await request.text());
   const queue = findQueueByUrl(services, token, String(toFields(input)['QueueUrl']));
@@ -70,7 +73,10 @@ async function runAction(services: MemoryServices, token: string, request: Reque
 function findQueueByUrl(services: MemoryServices, token: string, url: string): MemoryQueue {
   const [, theirToken = '', name] = /\/([^/]+)\/queues\/([^/]+)$/.exec(url) ?? [];
   if (!isEqualInConstantTime(theirToken, token))
-    throw fatal('AccessDenied', 'use the whole URL of the queue, as lanekeeper dev prints it');
+    throw fatal(
+      'AccessDenied',
+      "the queue's URL has no valid access token. Use the whole URL, as lanekeeper dev prints it",
+    );
   const queues = services.listQueues();
   const queue = queues.find((each) => each.name === name);
   if (queue !== undefined) return queue;

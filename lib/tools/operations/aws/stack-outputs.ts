@@ -77,7 +77,7 @@ export function parseStackOutputs(address: string, outputs: readonly Output[]): 
     .map(({ OutputValue = '' }): unknown => tryParseJson(OutputValue))
     .filter(isConstructResources);
   if (all.length === 0) {
-    const message = `the stack "${stack}" has no output that lists its resources. Deploy it with a construct of lanekeeper/infra, or set the LANEKEEPER_… variables`;
+    const message = `the stack "${stack}" has no output that lists lanekeeper's resources. Pass --stack with a stack that contains a Lanekeeper or QueueFunction construct. If you deploy without CDK, leave out --stack, and set LANEKEEPER_TABLES, LANEKEEPER_BUCKET and LANEKEEPER_TARGETS`;
     throw fatal('stack-output-missing', message);
   }
 

@@ -44,7 +44,7 @@ export function createJobChecks(jobs: readonly Job[], source?: Source): JobCheck
  */
 function requireSameGroupAndLimit({ kind, name, catalog }: Source, local: CatalogJob): void {
   const place = kind === 'dev' ? 'dev' : `the deployment "${name}"`;
-  const advice = `Your config may be that of another stage. Use the same code, --config and variables as ${place}`;
+  const advice = `You may have loaded the config of another stage. Use the same code, --config and variables as ${place}`;
   const deployed = catalog.jobs.find((job) => job.name === local.name);
   if (deployed === undefined)
     throw fatal(

@@ -29,6 +29,9 @@ export async function sendAndConfirm(
     throw fatal('message-refused', `SQS refuses the message: ${result.reason}`);
   const hint = arn.endsWith('.fifo')
     ? `. To try again without a duplicate, pass --id ${message.id}`
-    : '';
-  throw fatal('message-unconfirmed', `SQS did not confirm the message: ${result?.reason}${hint}`);
+    : '. If you send it again, the queue may get it twice';
+  throw fatal(
+    'message-unconfirmed',
+    `SQS did not confirm the message, so it may or may not be in the queue: ${result?.reason}${hint}`,
+  );
 }
