@@ -19,6 +19,8 @@ type Subject = Readonly<Partial<Record<'name' | 'key' | 'group', string>>>;
 interface RunOptions extends Partial<RiskyActionOptions> {
   /** Whether the command shows a preview and asks before it acts. @default false */
   readonly isRisky?: boolean;
+  /** Whether the action changes something even though its outcome is `refused`. @default false */
+  readonly actsAlthoughRefused?: boolean;
 }
 
 interface Action {
@@ -56,7 +58,12 @@ async function runAction(
   deployment: Deployment,
   subject: Subject,
   action: Action,
-  { 'dry-run': dryRun = false, yes = false, isRisky = false }: RunOptions,
+  {
+    'dry-run': dryRun = false,
+    yes = false,
+    isRisky = false,
+    actsAlthoughRefused = false,
+  }: RunOptions,
 ): Promise<CommandResult> {
   if (!dryRun && !isRisky) return printOutcome(deployment, subject, await action.apply());
 
@@ -68,7 +75,8 @@ async function runAction(
     return toCommandResult(kind);
   }
   // There is nothing to ask if the action would be refused, or would change nothing.
-  if (kind !== 'done') return printOutcome(deployment, subject, { kind, message });
+  const wouldAct = kind === 'done' || (kind === 'refused' && actsAlthoughRefused);
+  if (!wouldAct) return printOutcome(deployment, subject, { kind, message });
 
   const heading = `${Object.values(subject).join(' ')}:`;
   if (!(await confirm(deployment, { heading, effects, question }, { yes }))) return 'failed';

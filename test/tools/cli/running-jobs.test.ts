@@ -43,16 +43,22 @@ describe('a forced retry of a running job', () => {
     expect([code, isRestarted]).toEqual([exitCode, answer === 'y']);
   });
 
-  it('warns of the overlap if it only completes a cancellation', async () => {
-    const { source, submit, see, local } = startProject();
-    await submit('a', 'work');
-    await local.jobs.cancel(payout, 'a');
+  it.each([
+    ['y', 'cancelled'],
+    ['n', 'running'],
+  ])(
+    'also asks if it only completes a cancellation, and obeys the answer %s',
+    async (answer, status) => {
+      const { source, submit, see, local } = startProject();
+      await submit('a', 'work');
+      await local.jobs.cancel(payout, 'a');
 
-    const { stdout } = await createCli(source)(line);
+      const { stderr, code } = await createCli(source, async () => answer)(line);
 
-    expect(stdout).toMatch(/The job ends as cancelled.* ignores the signal runs even longer/);
-    expect(await see('a')).toMatchObject({ status: 'cancelled' });
-  });
+      expect(stderr).toMatch(/The job ends as cancelled.* ignores the signal runs even longer/);
+      expect([code, (await see('a')).status]).toEqual([1, status]);
+    },
+  );
 
   it('needs --yes in a script', async () => {
     const { source, submit, see } = startProject();

@@ -166,7 +166,7 @@ describe('a retry', () => {
   });
 
   it.each([
-    ['--force', 'cancelled'],
+    ['--force --yes', 'cancelled'],
     ['--force --dry-run', 'running'],
   ])('with %s says that it only completes a cancel, and exits with 1', async (flags, status) => {
     const { lanekeeper, submit, getStatus } = start();
