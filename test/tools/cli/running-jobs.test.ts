@@ -112,6 +112,20 @@ describe('the result of jobs cancel', () => {
     },
   );
 
+  it.each([
+    ['work', true],
+    ['sleep', false],
+  ] as const)('warns after --force only if the job was running: %s', async (plan, warns) => {
+    const { source, submit, local } = startProject();
+    await submit('a', plan, { startAt: new Date(local.clock.now() + minutes(1)) });
+    const ask = () => local.clock.advance(minutes(3)).then(() => 'y');
+
+    const { stdout } = await createCli(source, ask)('jobs cancel payout a --force');
+
+    expect(stdout).toContain('The job is cancelled.');
+    expect(stdout.includes('its code may still do more work')).toBe(warns);
+  });
+
   it('also names the latest steps, which the preview only counts', async () => {
     const order = defineJob({
       name: 'order',
