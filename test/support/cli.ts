@@ -30,7 +30,8 @@ export const compileCacheEnv = { NODE_COMPILE_CACHE: resolve('node_modules/.cach
 /** Runs a command in this process. Calls must not overlap, because each replaces `process.env` while it runs. */
 export async function runCli(
   args: readonly string[],
-  settings: CliSettings & Partial<Pick<Shell, 'program' | 'source' | 'ask' | 'progress' | 'columns'>> = {},
+  settings: CliSettings &
+    Partial<Pick<Shell, 'program' | 'source' | 'ask' | 'progress' | 'columns'>> = {},
 ): Promise<CliResult> {
   const originalEnv = process.env;
   const output = { stdout: '', stderr: '' };

@@ -96,6 +96,37 @@ describe('an operator who runs only the printed commands', () => {
     expect((await follow(onCall)).code).toBe(0);
   });
 
+  it('reaches both the message and the job if jobs name their group after a queue', async () => {
+    const { local, results, purchase, settle, paste } = startOnCall();
+    await local.queue(results).send('first', { group: 'g' });
+    await local.jobs.submit(purchase, { key: 'a', input: 'g' });
+    await settle();
+
+    const { commands } = await paste('lanekeeper status');
+
+    const views: string[] = [];
+    for (const command of commands.filter((each) => each.includes('groups show')))
+      views.push((await paste(command)).stdout);
+    expect(views.map((view) => /To skip the (\w+)/.exec(view)?.[1]).sort()).toEqual([
+      'job',
+      'message',
+    ]);
+  });
+
+  it('can cancel a blocking job that the config no longer has', async () => {
+    const { local, payout, source, settle, paste } = startOnCall();
+    await local.jobs.submit(payout, { key: 'a', input: 'g' });
+    await settle();
+    const jobs = source.catalog.jobs.filter(({ name }) => name !== 'payout');
+    const deployment = { ...source, catalog: { ...source.catalog, jobs } };
+
+    const [show = ''] = (await paste('lanekeeper status', deployment)).commands;
+
+    expect((await paste(show, deployment)).commands).toEqual([
+      'lanekeeper jobs cancel payout a --stack shop',
+    ]);
+  });
+
   it('is led from a failed parent to its child, whose key is generated', async () => {
     const onCall = startOnCall();
     await onCall.local.jobs.submit(onCall.monthEnd, { key: 'may', input: 'a' });
@@ -177,6 +208,15 @@ describe('hints', () => {
     const { commands, code } = await (await startWithWork(true)).paste(`lanekeeper ${line}`);
 
     expect({ commands, code }).toEqual({ commands: [], code: 0 });
+  });
+
+  it("are set apart from a dead letter's body, which could imitate them", async () => {
+    const { local, mail, settle, paste } = startOnCall();
+    await local.queue(mail).send(7 as never, { group: 'g' });
+    await settle();
+    const [show = ''] = (await paste('lanekeeper dead-letters list mail')).commands;
+
+    expect((await paste(show)).stdout).toMatch(/\n\| 7\n$/);
   });
 
   it('repeat the filters of a list for the redrive, but not its limit', async () => {

@@ -30,7 +30,7 @@ export function startOnCall() {
   const purchase = defineJob({
     name: 'purchase',
     input: z.string(),
-    group,
+    group: { ...group, name: 'results' },
     async run(job) {
       await job
         .step('ship', () => Promise.reject(permanent('no-stock', 'nothing is in stock')))
@@ -53,13 +53,15 @@ export function startOnCall() {
   const settle = () => local.clock.advance(seconds(1));
 
   /** Runs a line as the shell would split it, in a terminal of 80 columns, and answers each question with yes. */
-  async function paste(line: string) {
+  async function paste(line: string, deployment = source) {
     const words = execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' });
     const args = words.split('\0').slice(1, -1);
     let isRunning = true;
-    const running = runCli(args, { source, columns: 80, ask: async () => 'y' }).finally(() => {
-      isRunning = false;
-    });
+    const running = runCli(args, { source: deployment, columns: 80, ask: async () => 'y' }).finally(
+      () => {
+        isRunning = false;
+      },
+    );
     // A redrive pauses between its messages, so it needs the clock to move.
     while (isRunning && args.includes('redrive')) await settle();
     const result = await running;

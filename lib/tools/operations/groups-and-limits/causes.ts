@@ -20,7 +20,7 @@ import { readHolders, type SemaphoreFront } from '../jobs/semaphore-front.ts';
 import { blocksGroup, describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause } from '../jobs/views.ts';
 import type { JobSource, Source } from '../source.ts';
-import { joinSentences, say, type Text, time } from '../text.ts';
+import { joinSentences, linkJob, say, type Text, time } from '../text.ts';
 import { findGroupLockTime } from './job-groups.ts';
 
 /** The job that another job waits for: one of its children, or the holder of the lock or slot that it needs. */
@@ -55,7 +55,7 @@ export async function readCauses(
       ? say`${jobsWait} behind ${nameJob(holder)}`
       : say`No job waits behind ${nameJob(holder)}`,
     detail: joinSentences(
-      say`The job ${formatKey(holder)} has been the first of its group since ${time(findGroupLockTime(holder))}.`,
+      say`The job ${linkJob(holder)} has been the first of its group since ${time(findGroupLockTime(holder))}.`,
       saved && say`${saved}.`,
       !blocksGroup(holder) &&
         hasWaitingJobs &&

@@ -69,9 +69,12 @@ export async function readGroup(
   const { jobs, queues } = source.catalog;
   const groupName = jobs.find((job) => job.name === name || job.group === name)?.group;
   const hasMessages = queues.some((queue) => queue.name === name && queue.kind !== 'job');
-  return groupName === undefined && hasMessages
-    ? readMessageGroup(source, { name, key })
-    : readJobGroup(source, { name: groupName ?? name, key });
+  if (hasMessages) {
+    // Jobs may name their group after a queue. We then show the queue's group only if it has a failing message.
+    const view = await readMessageGroup(source, { name, key });
+    if (groupName === undefined || view.causes[0]?.message !== undefined) return view;
+  }
+  return readJobGroup(source, { name: groupName ?? name, key });
 }
 
 async function readJobGroup(source: Source, { name, key }: GroupOrLimitName): Promise<GroupView> {
