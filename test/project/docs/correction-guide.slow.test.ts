@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { hours, type Job, type Queue } from '../../../lib/index.ts';
+import { hours, type Job, type Queue, seconds } from '../../../lib/index.ts';
 import { LambdaFunction } from '../../../lib/local/compute/lambda-function.ts';
 import { createSqsRecord } from '../../../lib/local/sqs/queue-messages.ts';
 import { planQueue } from '../../../lib/plan/topology.ts';
@@ -74,6 +74,17 @@ it('keeps the group blocked if the correction is malformed too', async () => {
 
   await correct(malformed.messageId, createText('ada-2'));
   expect(listBooked('ada')).toEqual(['ada-1', 'ada-2', 'ada-3', 'ada-4']);
+});
+
+it("needs an operator immediately, and keeps the text out of the job's error", async () => {
+  const { local, send, source, lanekeeper } = startBookings();
+  const { messageId } = send('ada', 'Jane Doe');
+  await local.clock.advance(seconds(1));
+
+  const { stdout } = await runCli(['status'], { source });
+
+  expect(stdout).toContain('Group ada of book has been blocked');
+  expect(await lanekeeper(`jobs show book ${messageId}`)).not.toContain('Jane');
 });
 
 it('repeats the idempotency key if the sender sends a booking again', async () => {
@@ -155,7 +166,18 @@ function startBookings(edits: readonly Edit[] = []) {
     await local.clock.advance(hours(1));
   }
 
-  return { local, book, bookings, requests, listBooked, send, deliverAgain, lanekeeper, correct };
+  return {
+    local,
+    source,
+    book,
+    bookings,
+    requests,
+    listBooked,
+    send,
+    deliverAgain,
+    lanekeeper,
+    correct,
+  };
 }
 
 /** Creates a folder whose config has the page's job, because `jobs retry --input` loads the job's schema from there. */
