@@ -183,6 +183,7 @@ it.each([
   [{ partitionKey: 7 }, 'partitionKey of table "shop" must be the name of a string attribute'],
   [{ sortKey: { name: 'SK', type: 'S' } }, 'got {"name":"SK","type":"S"}'],
   [{ sortKey: shop.partitionKey }, 'got ["PK","PK","expiresAt"]'],
+  [{ timeToLiveAttribute: '' }, 'must be the name of an attribute, such as "ttl", got ""'],
   [{ rangeKey: shop.sortKey }, 'the unknown setting "rangeKey"'],
 ])('defineTable refuses %o', (settings, message) => {
   const { kind: _, access: __, ...valid } = shop;

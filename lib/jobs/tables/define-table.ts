@@ -45,14 +45,18 @@ export function defineTable<
   checkSettingNames<object>(`table "${name}"`, settings, settingNames);
   if (!isSchema(item))
     throw settingFailure(
-      `the setting "item" of table "${name}" must be a Standard Schema that describes a row, got ${typeof item}`,
+      `the setting "item" of table "${name}" must be a Standard Schema, such as a Zod schema, got ${typeof item}`,
     );
   const keys = {
     partitionKey: resolveKey(`partitionKey of table "${name}"`, partitionKey),
     ...(sortKey !== undefined && { sortKey: resolveKey(`sortKey of table "${name}"`, sortKey) }),
   };
+  if (!isText(timeToLiveAttribute))
+    throw settingFailure(
+      `timeToLiveAttribute of table "${name}" must be the name of an attribute, such as "ttl", got ${JSON.stringify(timeToLiveAttribute)}`,
+    );
   const names = [...listKeyAttributes(keys).map((key) => key.name), timeToLiveAttribute];
-  if (!isText(timeToLiveAttribute) || new Set(names).size < names.length)
+  if (new Set(names).size < names.length)
     throw settingFailure(
       `partitionKey, sortKey and timeToLiveAttribute of table "${name}" must name different attributes, got ${JSON.stringify(names)}`,
     );
@@ -99,7 +103,7 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
     // If DynamoDB can't store the row's type, no schema matches, and the compiler's error shows the text below.
     ([Stored] extends [Jsonable<Stored, RowScalar | RowSet>]
       ? unknown
-      : 'DynamoDB must be able to store it');
+      : 'this schema has a type that DynamoDB cannot store, such as a Date. Use a string or a number instead');
   /**
    * The table's partition key. For a string key, give the attribute's name. For any other key, give `{ name, type }`,
    * where `type` is `'number'` or `'binary'`.

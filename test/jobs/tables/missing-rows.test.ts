@@ -64,7 +64,7 @@ describe('a message that updates a missing row', () => {
     expect(local.queue(payments).deadLetters()).toMatchObject([{ code: 'row-missing' }]);
     expect(local.telemetry('message-failed')[0]?.failure).toMatchObject({
       message: expect.stringMatching(
-        /table "orders".*product: .*create the row first, or.*optional.*starts at 0, even if the schema has a default/,
+        /table "orders".*product: .*Create the row first, and then retry$/,
       ),
       facts: { index: 0, table: 'orders' },
     });

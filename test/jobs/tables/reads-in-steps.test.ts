@@ -35,7 +35,7 @@ const put = (job: Ship, id = '0') =>
 
 describe('an unlisted attribute of a row that a step has read', () => {
   const message = expect.stringMatching(
-    /would erase "GSI1PK".*Use "update".*retry the job from that step/,
+    /would erase "GSI1PK".*Use "update" and set only what changes\. Before you change the schema instead, read \S+#other-code-writes-the-same-rows/,
   );
   const failOnce = (job: Ship) =>
     job.step('call', ({ generation }) => {

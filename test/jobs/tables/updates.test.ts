@@ -34,6 +34,14 @@ async function update(...[, item, change, stored]: Case) {
 describe('an update of a missing row', () => {
   const addFive = { add: { n: 5 } };
 
+  it('warns that "add" ignores a default, if the schema refuses the new row', async () => {
+    const { error } = await update('', zodRow({ n: z.int(), name: z.string() }), addFive);
+
+    expect(error.message).toMatch(
+      /Create the row first.*"add" starts at 0, even if the schema has a default/,
+    );
+  });
+
   it.each<Case>([
     ['a counter of Zod', zodRow({ n: z.int() }), addFive],
     ['a counter of Valibot', valibotRow({ n: valibotInt }), addFive],
@@ -143,6 +151,18 @@ describe('an update of an existing row', () => {
 
     expect(error).toMatchObject({ code: 'item-invalid', action: 'give-up' });
     expect(error.message).toMatch(/adds -?1998.9999999999998 to "n".*Round the amount/);
+    expect(requests).toEqual([]);
+  });
+
+  it('adds no fraction of a cent, and does not advise dropping the cents', async () => {
+    const item = zodRow({ n: z.number().multipleOf(0.01) });
+
+    const { error, requests } = await update('', item, { add: { n: 19.995 } }, { n: 1 });
+
+    expect(error).toMatchObject({ code: 'item-invalid', action: 'give-up' });
+    expect(error.message).toMatch(
+      /adds 19.995 to "n".* refuses that fraction\. Round the amount to the precision that the schema allows$/,
+    );
     expect(requests).toEqual([]);
   });
 
