@@ -250,7 +250,9 @@ describe('erasing a job by its event', () => {
       () => local.jobs.erase(flaky, local.events(flaky)[0] as never),
       async () => local.jobs.erase(flaky, (await local.jobs.get(flaky, 'a')) as never),
     ])
-      await expect(erasing()).rejects.toThrow("Pass the job's key, or pass event.job unchanged");
+      await expect(erasing()).rejects.toThrow(
+        "In a consumer, pass event.job unchanged. Elsewhere, pass the job's key",
+      );
   });
 });
 

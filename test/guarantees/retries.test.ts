@@ -20,7 +20,7 @@ describe('a retry of a job that has caught the error of a step', () => {
     await expect(local.retry()).rejects.toMatchObject({
       code: 'retry-needs-step',
       message: expect.stringMatching(
-        /error of "ship".*"charge", "ship", "refund".*undone.*"force"/,
+        /"ship" has failed and that result is saved.*"charge", "ship", "refund".*refunded charge.*undone.*"force"/,
       ),
     });
     expect((await local.read())?.version).toBe(before?.version);
@@ -245,7 +245,7 @@ describe('a payment that arrives after its timeout', () => {
 
     await expect(local.retry()).rejects.toMatchObject({
       code: 'retry-needs-step',
-      message: expect.stringContaining('timeout of "payment"'),
+      message: expect.stringContaining('"payment" has timed out and that result is saved'),
     });
     expect(await local.retry({ from: 'payment' })).toMatchObject({
       output: 'p'.repeat(100),

@@ -246,7 +246,7 @@ describe('a config that cannot be deployed', () => {
         "group: { name: 'seller', key: String, onFailure: 'block' }",
         "group: { name: 'seller', key: String, onFailure: 'continue' }",
       ),
-      /onFailure 'block' in job "pay" in .*pay\.ts, but 'continue' in job "bill" in .*bill\.ts/,
+      /job "pay" in .*pay\.ts and job "bill" in .*bill\.ts share .* first has onFailure 'block' and the second has 'continue'/,
     ],
     [
       'has one table with different keys',

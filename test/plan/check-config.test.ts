@@ -128,7 +128,7 @@ describe('a config is refused', () => {
           job(`j${concurrency}`, { limit: { name: 'bank', concurrency } }),
         ),
       },
-      'the limit "bank" has {"concurrency":1} in job "j1", but {"concurrency":2} in job "j2"',
+      'job "j1" and job "j2" share the limit "bank", but the first has {"concurrency":1} and the second has {"concurrency":2}',
     ],
     [
       'one group with different values of onFailure',
@@ -137,7 +137,7 @@ describe('a config is refused', () => {
           job(onFailure, { group: { name: 'g', key: String, onFailure } }),
         ),
       },
-      `the group "g" has onFailure 'block' in job "block", but 'continue' in job "continue"`,
+      `job "block" and job "continue" share the group "g", but the first has onFailure 'block' and the second has 'continue'`,
     ],
     [
       'a queue among the jobs',

@@ -56,8 +56,8 @@ export function decideErase(
   return { result: 'changed', transition: buildReplacement(strippedJob, { set }, now) };
 }
 
-const cancelAdvice =
-  'Cancel it first. If you have a consumer that cleans up after cancelled jobs, let that consumer finish before you erase the job';
+const afterCancelling =
+  'Then wait for any consumer that cleans up after cancelled jobs, and erase the job';
 
 function requireErasable(job: JobRow): void {
   const { id, status, published, lastEvent } = job;
@@ -66,14 +66,16 @@ function requireErasable(job: JobRow): void {
   if (!hasEnded(job))
     throw fatal(
       'job-unfinished',
-      `job ${id} is ${status}, and only a finished job can be erased. ${cancelAdvice}`,
+      `job ${id} is ${status}, and only a finished job can be erased. Cancel it first. ${afterCancelling}`,
     );
   // A failed job may be blocking its group, or have child jobs. An erased job can be neither retried nor cancelled, so
   // the group or the children would wait forever.
   if (canCancel(job) && (job.groupLock || listStepsWithAwaitedChildren(job).length > 0))
     throw fatal(
       'job-unfinished',
-      `job ${id} has failed, but it can't be erased yet, because it still ${job.groupLock ? 'blocks its group' : 'has children'}. ${cancelAdvice}`,
+      job.groupLock
+        ? `the failed job ${id} can't be erased while it blocks its group. Cancel it first, which lets the group's other jobs run. ${afterCancelling}`
+        : `the failed job ${id} can't be erased while it has child jobs. Cancel it first, which also cancels the children that haven't succeeded. ${afterCancelling}`,
     );
   // Erasing removes the job's events, so they must all be published first. An event is marked as published only after
   // it was sent, so a fast consumer of that event can get here too early. We throw the error as an outage, so that
@@ -81,7 +83,7 @@ function requireErasable(job: JobRow): void {
   if (published < lastEvent)
     throw backendOutage(
       'events-unpublished',
-      `job ${id} has an event that is not published yet, and erasing would lose it. If a message's handler or a job made this call, it will be retried automatically. Otherwise try again in a moment. If the error persists, see "lanekeeper outbox list"`,
+      `job ${id} can't be erased yet, because one of its events is not published yet. Try again in a moment. If the error persists, run "lanekeeper outbox list"`,
     );
 }
 

@@ -57,7 +57,7 @@ export function decideRetryOfEndedJob(
   if (!hasSpaceForEvent(job))
     throw fatal(
       'events-full',
-      `job ${job.id} can't be retried, because the events of its earlier runs have used up its space in DynamoDB. Submit the work under a new job key instead. ${adviseOnNewKey(job)}`,
+      `job ${job.id} can't be retried, because the history of its earlier runs has filled its item in DynamoDB. Submit the work under a new job key instead. ${adviseOnNewKey(job)}`,
     );
   // We keep a hash of the first input, so that a repeat of the original submission is still recognized.
   const set = correction && {
@@ -125,12 +125,12 @@ function addReason(change: JobChange, reason: string | undefined): JobChange {
 /** Refuses to give an open job another input. The job's current input is accepted, so that a repeated call succeeds. */
 function refuseCorrection(job: JobRow, correction: InputFields): OperatorDecision {
   if (hashInput(job) === hashInput(correction)) return { result: 'already' };
-  throw unfinishedFailure(job, 'get another input');
+  throw unfinishedFailure(job, 'be retried with a different input');
 }
 
 function unfinishedFailure(job: JobRow, action: string): Failure {
   return fatal(
     'job-unfinished',
-    `job ${job.id} is ${job.status}, and only a failed job can ${action}. Wait until it has failed, or use a new key. ${adviseOnNewKey(job)}`,
+    `job ${job.id} is ${job.status}, and only a failed job can ${action}. Let it continue, or submit a replacement under a new key. ${adviseOnNewKey(job)}`,
   );
 }

@@ -77,11 +77,11 @@ export function checkContract(settings: object): Contract {
   if (!isSchema(input))
     throw fatal(
       'job-input-invalid',
-      `the setting "input" of job "${name}" must be a Standard Schema, got ${typeof input}`,
+      `the setting "input" of job "${name}" must be a Standard Schema, such as a Zod schema, got ${typeof input}`,
     );
   if (output !== undefined && !isSchema(output))
     throw settingFailure(
-      `the setting "output" of job "${name}" must be a Standard Schema, got ${typeof output}`,
+      `the setting "output" of job "${name}" must be a Standard Schema, such as a Zod schema, got ${typeof output}`,
     );
   return settings as Contract;
 }
@@ -150,7 +150,7 @@ export function checkNotifications(
     if (!isSchema(schema))
       throw fatal(
         'job-notifications-invalid',
-        `notification ${JSON.stringify(name)} of job "${jobName}" needs a Standard Schema`,
+        `${JSON.stringify(name)} in the setting "notifications" of job "${jobName}" must be a Standard Schema, such as a Zod schema, got ${typeof schema}`,
       );
   }
   return notifications;

@@ -25,6 +25,6 @@ function checkSharedQueue(job: Job, name: string, jobs: readonly Job[]): void {
   const namesake = jobs.find((other) => other.name === name);
   if (namesake !== undefined && getQueueName(namesake) !== name)
     throw settingFailure(
-      `the sharedQueue "${name}" of job "${job.name}" has the same name as job "${name}", which uses a different queue, "${getQueueName(namesake)}". Rename the shared queue, or give both jobs the same sharedQueue`,
+      `job "${job.name}" can't name its sharedQueue "${name}", because a job with that name uses a different queue, "${getQueueName(namesake)}". Rename the shared queue, or give both jobs the same sharedQueue`,
     );
 }

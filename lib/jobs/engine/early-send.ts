@@ -47,11 +47,11 @@ class EarlySender {
   async send(target: string, messages: readonly OutgoingMessage[]): Promise<readonly SendResult[]> {
     const { clock, observe } = this.#backend;
     const start = clock.now();
-    const leftToRelay = failAll(
-      messages,
-      'a recent send to this queue or topic failed, so for now lanekeeper sends its messages in the background. No action is needed',
-    );
-    if (this.#isPaused(target, start)) return leftToRelay;
+    if (this.#isPaused(target, start))
+      return failAll(
+        messages,
+        'a recent send to this queue or topic failed, so for now lanekeeper sends its messages in the background. No action is needed',
+      );
 
     const deadline = addDuration(start, timeout);
     // `scope.isOpen()` is checked before each request, which keeps the SDK from retrying after the deadline.
@@ -59,7 +59,11 @@ class EarlySender {
     const sending = this.#trySend(target, messages, scope);
     // If the deadline comes first, `waitUntil` returns its last argument, and the request continues in the background.
     const results = await waitUntil(clock, deadline, sending, failAll(messages, timeoutReason));
-    if (results === undefined) return leftToRelay;
+    if (results === undefined)
+      return failAll(
+        messages,
+        'this process has no address for the queue or topic, so lanekeeper sends its messages in the background. No action is needed',
+      );
     const failure = results.find((result) => result.kind !== 'sent');
     // If the target is paused by now, a concurrent send has failed too, and has already reported the problem.
     if (failure === undefined || this.#isPaused(target, start)) return results;

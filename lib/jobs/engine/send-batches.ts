@@ -59,7 +59,9 @@ export function batchSends(sendRequest: SendRequest): Send {
     batch.bytes += bytes;
     if (batch.messages.length === batchLimits.messages) openBatches.delete(batch);
     const results = await batch.results;
-    return results[index] ?? { kind: 'outage', reason: 'the response had no result for it' };
+    const reason =
+      'SQS or SNS did not confirm this message, so lanekeeper treats it as not sent yet';
+    return results[index] ?? { kind: 'outage', reason };
   };
 }
 

@@ -46,9 +46,13 @@ export function promote<Output>(
   const choice = isSingle ? { file: chosen } : { files: copyFiles(call, chosen) };
   const keys = splitResult(findResult(attempt, call, choice), ({ key }) => key);
   const answer = typeof complete === 'function' && complete((keys.file ?? keys.files) as never);
-  if (!isAnswer<CompleteAnswer<Output>>(answer, ['complete']) || hasOtherFiles(answer, chosen))
+  if (!isAnswer<CompleteAnswer<Output>>(answer, ['complete']))
     throw settingFailure(
-      "the callback of job.promote must return job.complete(…), so it can't be async. Pass the files only to job.promote, and not to job.complete, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))",
+      "the callback of job.promote must return job.complete(…), and can't be async. For example, write job.promote(file, (key) => job.complete({ output: key }))",
+    );
+  if (hasOtherFiles(answer, chosen))
+    throw settingFailure(
+      'the callback of job.promote passed other files to job.complete. Pass all files to job.promote instead, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))',
     );
   const promotion = createCompletion({ ...choice, output: answer.output, writes: answer.writes });
   // `answers` remembers what `job.complete` has returned, so that we can throw if the job's code forgets to return that

@@ -17,20 +17,13 @@ export function adviseOnNewKey({ status, erasedAt, parent }: JobRow): string {
   const warning = 'A job with a new key repeats every step';
   if (status === 'succeeded' || erasedAt !== undefined)
     return `${warning}, including those that the old job has done`;
-  const sentences = [
-    `${warning}, so it can do the old job's work a second time`,
-    describePreparation(status),
-  ];
   if (parent !== undefined)
-    sentences.push(
-      'However, the old job is a child, and its parent would not notice the new job. If the parent still needs this work, cancel and replace the parent instead',
-    );
-  return [...sentences, `See ${replacementGuide}`].join('. ');
+    return `${warning}, and the old job's parent would not notice it. If the parent still needs this work, cancel and replace the parent instead. Before you cancel or undo anything, read ${replacementGuide}`;
+  return `${warning}, such as a charge. Before you submit one, ${describePreparation(status)}, and then undo the rest of its work. See ${replacementGuide}`;
 }
 
 function describePreparation(status: JobRow['status']): string {
-  if (status === 'cancelled')
-    return "The old job has been cancelled, so one of your consumers may already be cleaning up after it, for example with a refund. Wait until your consumers have finished, and then undo the rest of the old job's work by hand. Submit the new job last";
-  const wait = status === 'failed' ? '' : ' and wait until it has stopped';
-  return `If you need a new key, (1) cancel the old job${wait}, so that nobody retries it, (2) wait for any consumer that cleans up after cancelled jobs, (3) then undo the rest of the old job's work by hand, and (4) submit the new job`;
+  if (status === 'cancelled') return 'wait for any consumer that cleans up after the cancelled job';
+  const wait = status === 'failed' ? '' : ', let it stop';
+  return `cancel the old job${wait}, wait for any consumer that cleans up after it`;
 }

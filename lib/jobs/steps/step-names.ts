@@ -92,13 +92,13 @@ export function requireSameWait(
   const other = record.children === undefined ? 'job.sleep' : 'job.all or job.call';
   const call = record.waitsFor === undefined ? other : `job.waitFor("${record.waitsFor}")`;
   throw stepsChangedFailure(
-    `the job has saved a call of ${call} named "${name}", but its code now uses that name to wait for something else`,
+    `the job has already used the name "${name}" for ${call}, but its code has changed and now uses that name for a different wait`,
   );
 }
 
 function stepsChangedFailure(mismatch: string): Failure {
   return transient(
     'steps-changed',
-    `${mismatch}. Deploy code that calls the saved steps and waits as before, then retry the job, which keeps its saved steps. To change the steps for new jobs only, raise codeVersion and branch on job.codeVersion`,
+    `${mismatch}. Deploy code that has the job's original steps, then retry the job, which keeps its saved steps. To change the steps for new jobs only, raise codeVersion and branch on job.codeVersion`,
   );
 }

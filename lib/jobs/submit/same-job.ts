@@ -12,7 +12,7 @@ export function requireSameJob(existing: JobInput, submitted: JobInput): void {
   if ([hashInput(existing), existing.originalInputHash].includes(hashInput(submitted))) return;
   throw fatal(
     'job-key-conflict',
-    `job key ${JSON.stringify(submitted.key)} was already used with a different input. Use a new key only if both jobs should run. If the same webhook or message was sent twice with different details, let your queue skip the repeat: set inbox.id in defineQueue to a function that returns the event's id`,
+    `job key ${JSON.stringify(submitted.key)} was already used with a different input. Use a new key only if both jobs should run. If one of your queues received the same event twice, make it skip duplicates: set inbox.id in defineQueue to a function that returns the event's id`,
     { facts: { job: submitted.id } },
   );
 }

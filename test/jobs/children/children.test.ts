@@ -392,7 +392,7 @@ describe('a parent', () => {
       failure: {
         code: 'child-in-parent-group',
         message: expect.stringMatching(
-          /the same group.*: "ada" of "customer".*start it with job\.submit/,
+          /the same group as this job or an ancestor \(group "customer", key "ada"\).*start it with job\.submit/,
         ),
       },
     });

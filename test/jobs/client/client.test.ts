@@ -312,7 +312,17 @@ describe('an operator', () => {
     await jobs.submit(exportJob, { key: 'a', input });
     await startHangingWorker(backend);
 
-    await expect(jobs.retry(exportJob, 'a')).rejects.toMatchObject({ code: 'job-running' });
+    await expect(jobs.retry(exportJob, 'a')).rejects.toMatchObject({
+      code: 'job-running',
+      message: expect.stringContaining('a new attempt while the old one may still be running'),
+    });
+    await jobs.cancel(exportJob, 'a');
+    await expect(jobs.retry(exportJob, 'a')).rejects.toMatchObject({
+      code: 'job-running',
+      message: expect.stringMatching(
+        /only mark it as cancelled, while its code may still be running/,
+      ),
+    });
   });
 
   it('retries a failed job with reset limits, a new generation and a new job message', async () => {

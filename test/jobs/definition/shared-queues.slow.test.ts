@@ -70,7 +70,7 @@ describe('jobs with a shared queue', () => {
     ['a b', 'sharedQueue of job "third" must have 1 to 64 letters'],
     [
       'welcome',
-      'the sharedQueue "welcome" of job "third" has the same name as job "welcome", which uses a different queue, "mail"',
+      'job "third" can\'t name its sharedQueue "welcome", because a job with that name uses a different queue, "mail"',
     ],
   ])('can’t call it "%s"', async (name, message) => {
     await expect(startLocal({ jobs: [...jobs, define('third', name)] })).rejects.toThrow(message);

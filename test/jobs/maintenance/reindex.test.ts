@@ -237,7 +237,9 @@ describe('reindex after a restore', () => {
     const [a, b, c] = ['a', 'b', 'c'].map((key) => createJobId('payout', key));
     expect(problems).toEqual([
       expect.stringContaining(`job#${c} is malformed`),
-      expect.stringContaining(`${a} and ${b} both are first in one group`),
+      expect.stringContaining(
+        `${a} and ${b} can run at the same time, although they are in the same group`,
+      ),
     ]);
   });
 

@@ -227,7 +227,7 @@ describe('a replay', () => {
       'a name without consumers',
       { group: 'G' },
       { as: 'a' },
-      /Name the consumers .* in the option "for"/,
+      /needs the option "for"\. Set "for" to the consumers/,
     ],
   ])('rejects %s', async (_, filter, settings, message) => {
     await expect(replayEvents(createTestBackend(), filter as never, settings)).rejects.toThrow(

@@ -106,7 +106,7 @@ describe('a job that has the group lock, and whose status was set to cancelled b
 
     expect(await describeJob(local, slow, 'ada-1')).toBe('succeeded');
     expect(local.telemetry('wait-repaired')).toMatchObject([
-      { reason: expect.stringContaining('is cancelled, but still had a slot') },
+      { reason: expect.stringContaining('is cancelled, but still occupied a place') },
     ]);
   });
 });

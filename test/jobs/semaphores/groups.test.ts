@@ -129,7 +129,12 @@ describe('the jobs of a group', () => {
   });
 
   it.each([
-    ['holder', 'ada-0', [1, 2], /job payout-\w+ no longer exists, but slot 0 named it/],
+    [
+      'holder',
+      'ada-0',
+      [1, 2],
+      /job payout-\w+ no longer exists, but was wrongly occupying place 0/,
+    ],
     [
       'next job',
       'ada-1',
@@ -194,7 +199,7 @@ describe('the jobs of a group', () => {
     const refund = defineJob({ name: 'refund', input: task, group, run: async () => {} });
 
     await expect(startLocal({ jobs: [payout, refund] })).rejects.toThrow(
-      `the group "seller" has onFailure 'block' in job "payout", but 'continue' in job "refund". Give both the same settings, or different names`,
+      `job "payout" and job "refund" share the group "seller", but the first has onFailure 'block' and the second has 'continue'. Use the same settings in both jobs, or a different name in one`,
     );
   });
 });

@@ -166,7 +166,7 @@ describe('a limit', () => {
     const refund = defineLimited({ name: 'bank', concurrency: 5 }, { name: 'refund' });
 
     await expect(startLocal({ jobs: [pay, refund] })).rejects.toThrow(
-      'the limit "bank" has {"concurrency":3} in job "pay", but {"concurrency":5} in job "refund". Give both the same settings, or different names',
+      'job "pay" and job "refund" share the limit "bank", but the first has {"concurrency":3} and the second has {"concurrency":5}. Use the same settings in both jobs, or a different name in one',
     );
   });
 
@@ -178,7 +178,7 @@ describe('a limit', () => {
     ];
 
     await expect(startLocal({ jobs })).rejects.toThrow(
-      'the limit "bank" has no key in job "call", but a key in job "refund"',
+      'job "call" and job "refund" share the limit "bank", but the first has no key and the second has a key',
     );
   });
 

@@ -366,7 +366,10 @@ describe('new code for a job that is under way', () => {
 
   it.each([
     [{ codeVersion: 0 }, /codeVersion of job "steps" .* got 0/],
-    [{ notifications: { vote: 1 } }, /notification "vote" of job "steps" needs/],
+    [
+      { notifications: { vote: 1 } },
+      /"vote" in the setting "notifications" of job "steps" must be a Standard Schema/,
+    ],
   ])('is refused with %j', (settings, message) => {
     expect(() => stepsJob(reportVersion, settings as never)).toThrow(message);
   });

@@ -34,7 +34,10 @@ const mistakes = [
     'add payout to uses',
   ],
   [inRun('return job.promote(file, async () => job.complete({}));'), "type 'CompleteAnswer<"],
-  [inRun('return { paidAt: new Date() };'), 'the output of a job must survive JSON'],
+  [
+    inRun('return { paidAt: new Date() };'),
+    'the output of a job must be plain JSON, not a value such as a Date',
+  ],
   [`defineJob({ name: 'a', input, throttle: 3, async run() {} });`, "'throttle' does not exist"],
   [
     `jobs.notify(payout, 'a', { name: 'confirmaton', id: '1', data: { id: '' } });`,

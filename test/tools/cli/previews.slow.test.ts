@@ -260,7 +260,9 @@ describe('the advice on a new key', () => {
 
     const [, page = '', anchor = ''] = /See (\S+)#([\w-]+)/.exec(advice) ?? [];
     const heading = new RegExp(`^#+ ${anchor.replaceAll('-', ' ')}$`, 'im');
-    expect(advice).toContain('The old job has been cancelled, so one of your consumers');
+    expect(advice).toContain(
+      'Before you submit one, wait for any consumer that cleans up after the cancelled job',
+    );
     expect(readFileSync(page, 'utf8')).toMatch(heading);
   });
 });

@@ -138,7 +138,7 @@ describe('a job that has saved an error', () => {
     await local.runUntilIdle();
 
     expect(plain.stderr).toMatch(
-      /^retry-needs-step: .* with --from set to .* use --force, which keeps them all\n$/,
+      /^retry-needs-step: .* with --from set to .* use --force instead, which repeats no saved step\n$/,
     );
     expect(listing.stderr).toMatch(
       /forgets the success of the steps "charge" and "refund".*\n.*tries the failed step "ship" again/,
