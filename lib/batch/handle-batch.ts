@@ -318,6 +318,10 @@ const canShare = (message: Message<string>): boolean =>
   readReceiveCount(message.record) === 1 && typeof message.body === 'string';
 
 const noTimeForBatchFailure = (): Failure =>
-  new Failure('deadline', 'no time was left to call handleBatch, so the message is redelivered', {
-    action: 'retry-uncounted',
-  });
+  new Failure(
+    'deadline',
+    "handleBatch was not called, because the handler had run out of time or was told to stop. The message will be retried. If this happens often, raise the handler's timeout",
+    {
+      action: 'retry-uncounted',
+    },
+  );

@@ -61,18 +61,20 @@ describe('a handler', () => {
 
   it.each([
     { value: false, expectedText: 'looks like a failure (false' },
+    { value: [true, false], expectedText: 'is or contains a value that looks like a failure' },
     { value: { success: false }, expectedText: 'success: false' },
     { value: { statusCode: 500 }, expectedText: 'a statusCode of 400 or more). Throw an error' },
     { value: [{ status: 'fulfilled', value: { ok: false } }], expectedText: 'ok: false' },
     { value: { a: Promise.resolve() }, expectedText: 'a promise' },
     { value: new Set([1]).values(), expectedText: 'an iterator' },
     { value: { batchItemFailures: [] }, expectedText: 'a batch response' },
-    { value: [{ itemIdentifier: 'A1' }], expectedText: 'a batch response' },
+    { value: [{ itemIdentifier: 'A1' }], expectedText: 'is or contains a batch response' },
     {
       value: [[Promise.resolve()]],
       expectedText: 'a promise, so its work may not have finished. Await every promise',
     },
     { value: async () => {}, expectedText: 'a function' },
+    { value: [async () => {}], expectedText: 'is or contains a function' },
     { value: (async function* () {})(), expectedText: 'an iterator' },
     { value: { writes: [] }, expectedText: 'would have no effect' },
     { value: [retryLater({ after: minutes(1) })], expectedText: 'would have no effect' },

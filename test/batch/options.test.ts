@@ -88,7 +88,7 @@ describe('what only defineQueue has', () => {
     { runOn: 'container' },
   ])('is refused by fifoHandler, with the way out: %j', (setting) => {
     expect(() => fifoHandler({ ...validSettings, ...setting })).toThrow(
-      new RegExp(`unknown setting "${Object.keys(setting)}"\\. .* use defineQueue`),
+      new RegExp(`doesn't support the setting "${Object.keys(setting)}"\\. .* use defineQueue`),
     );
   });
 

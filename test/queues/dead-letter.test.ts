@@ -205,7 +205,7 @@ describe('a dead letter', () => {
       expect(parseDeadLetterReason({ lanekeeper })).toEqual({
         error: 'received-too-often',
         reason:
-          "SQS moved the message here because it reached its queue's maxReceiveCount, or SNS could not deliver it",
+          "the message probably reached its queue's maxReceiveCount, so SQS moved it here. Look for the cause in the handler's log. If the queue subscribes to an SNS topic, also check whether SNS failed to deliver the message",
         attempt: undefined,
       });
   });
