@@ -20,7 +20,7 @@ export function createHandlerOn(definition: Definition, backend: Backend): SqsHa
   if (definitions.length > 1 && definitions.some((each) => toFields(each)['kind'] !== 'job'))
     throw fatal(
       'definition-invalid',
-      'createHandler got a list that includes a queue or a consumer, but only jobs can share a handler. Call createHandler separately for each queue and each consumer',
+      'createHandler got a list with an item that is not a job, but only jobs can share a handler. Call createHandler separately for each queue or consumer, and check that no item is undefined',
     );
   return create(backend, definitions);
 }

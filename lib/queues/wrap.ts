@@ -79,7 +79,7 @@ function checkSameDefinition(given: Definition, passed: Definition): void {
   const names = expected.map(({ name }) => `"${name}"`).join(', ');
   throw fatal(
     'config-invalid',
-    `your "wrap" function was called for ${names}, but passed a different definition to createHandler. Write it as (definition) => middy(createHandler(definition)). If the other definition should run, list that one in your config`,
+    `your "wrap" function must pass its own argument (${names}) to createHandler, but it passed something else. Write it as (definition) => middy(createHandler(definition))`,
   );
 }
 

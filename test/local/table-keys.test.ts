@@ -153,9 +153,9 @@ describe('a table with its own keys', () => {
   it.each([
     [
       {},
-      'counted in the table "orders". That needs one of your own tables, with a partition key that is not a number. Set "cursorTable"',
+      'its progress in the table "orders", because that table has a numeric partition key or belongs to lanekeeper. Set "cursorTable" to one of your own tables',
     ],
-    [{ cursorTable: 'messages' }, 'counted in the table "messages"'],
+    [{ cursorTable: 'messages' }, 'its progress in the table "messages"'],
     [{ cursorTable: 'none' }, 'needs the table "none"'],
   ])('refuses a delta projection with %o if its partition key is a number', (settings, message) => {
     const define = () =>

@@ -148,7 +148,7 @@ describe('a test with wrap', () => {
 
   it.each([
     [
-      'was called for "render", but passed a different definition',
+      'must pass its own argument ("render") to createHandler, but it passed something else',
       () => createHandler(defineJob({ name: 'render', input: z.null(), async run() {} })),
     ],
     ['returned without calling createHandler', () => async () => {}],

@@ -78,7 +78,7 @@ describe('a defined queue', () => {
     const both = [defineQueue(basics), defineQueue({ ...basics, name: 'other' })];
 
     expect(() => createHandlerOn(both as never, createTestBackend())).toThrow(
-      'only jobs can share a handler',
+      'an item that is not a job, but only jobs can share a handler',
     );
   });
 });

@@ -165,7 +165,7 @@ export async function computeChange<
   if (!change || !allowedKinds.includes(change.kind))
     throw invalidChangeFailure(
       name,
-      `the function "change" must return an object whose "kind" is '${allowedKinds.join("', '")}' or 'skip'`,
+      `your change() function must return an object whose "kind" is '${allowedKinds.join("', '")}' or 'skip'`,
     );
   checkRequestFields<object>(`the change of projection "${name}"`, change, {
     kind: true,
@@ -178,7 +178,7 @@ export async function computeChange<
   if (listKeyValues(change.key).includes(''))
     throw invalidChangeFailure(
       name,
-      `the function "change" returned a "key" that contains an empty string, which DynamoDB doesn't allow. Give each attribute of the row's key a value`,
+      `your change() function returned a DynamoDB key with an empty string in it, which DynamoDB doesn't allow. Return a non-empty value for each attribute in "key"`,
     );
   return change;
 }

@@ -127,7 +127,7 @@ function checkFields(projection: string, fields: WrittenFields): void {
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
     throw invalidChangeFailure(
       projection,
-      `the function "change" returned the kind 'put', but its "fields" is not an object. Return { kind: 'put', key, fields: { … } } to write the row, or { kind: 'remove', key } to delete it`,
+      `your change() function returned the kind 'put', but its "fields" is not an object. Return { kind: 'put', key, fields: { … } } to write the row, or { kind: 'remove', key } to delete it`,
     );
   const subject = `the row of projection "${projection}"`;
   checkValue(fields, {
@@ -206,7 +206,7 @@ function sharedKeyFailure(projection: string, job: string, owner: string | undef
     owner === undefined ? 'a row that the projection did not write' : `the row for job ${owner}`;
   return fatal(
     'projection-key-shared',
-    `projection "${projection}" can't write the row for job ${job}, because that would overwrite ${row}. Let the function "change" return a row key that only this job uses, such as one that includes event.job.id`,
+    `projection "${projection}" can't write the row for job ${job}, because that would overwrite ${row}. Each job needs its own row, so include event.job.id in the key that your change() function returns`,
     { facts: { projection, job, owner: owner ?? 'none' } },
   );
 }
