@@ -117,7 +117,7 @@ describe('startWorker with a definition', () => {
 
     expect(failure).toMatchObject({
       code: 'entry-wrong',
-      message: expect.stringContaining('add a setting such as wrap'),
+      message: expect.stringContaining(`call createHandler inside startWorker's "wrap" function`),
     });
     expect(handle).not.toHaveBeenCalled();
     expect(await countMessages(url)).toBe(1);
