@@ -81,7 +81,7 @@ export function checkDeployedFor(url: string, definition: Named): void {
   if (mismatch)
     throw fatal(
       'entry-wrong',
-      `this process was deployed to run "${mismatch.deployed}", according to ${environmentVariables.worker}, but startWorker got "${mismatch.given}". Pass only "${mismatch.deployed}" to startWorker here, and run "${mismatch.given}" in its own container`,
+      `${environmentVariables.worker} says that this process is for "${mismatch.deployed}", but startWorker was asked to run "${mismatch.given}". Check that the container's command starts the right file. Each job, queue or consumer needs its own process, except for jobs with the same sharedQueue`,
     );
   const ownUrl = process.env[environmentVariables.queue];
   if (ownUrl && ownUrl !== url)

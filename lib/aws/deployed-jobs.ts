@@ -47,7 +47,7 @@ function parseDeployedJob(name: string, text: string): DeployedJob {
   const problem = findInvalidField(fields);
   if (problem !== undefined) {
     const variable = environmentVariables.jobs;
-    const message = `job "${name}" has "${text}" in ${variable}, but ${problem}. Write "${noSettings}", or settings such as "retentionDays=30 limit=bank concurrency=3 intervalMs=100"`;
+    const message = `the environment variable ${variable} has the invalid settings "${text}" for job "${name}", because ${problem}. Correct them to look like "retentionDays=30 limit=bank concurrency=3 intervalMs=100", or write "${noSettings}" if the job has no settings`;
     throw unavailable('setting-malformed', message, { facts: { variable } });
   }
 
@@ -68,7 +68,7 @@ function findInvalidField(fields: Fields): string | undefined {
     return 'retentionDays must be at least 1';
   if ((limit ?? concurrency ?? intervalMs) === undefined) return undefined;
   if (!limit || !/^[1-9]\d*$/.test(concurrency ?? ''))
-    return 'a limit needs both a name in "limit" and a "concurrency" of at least 1';
+    return 'a limit needs both limit=NAME and concurrency=N, where N is at least 1';
   const isRateValid = intervalMs === undefined || isPositive(Number(intervalMs));
   return isRateValid ? undefined : 'intervalMs must be above 0';
 }

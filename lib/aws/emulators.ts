@@ -19,7 +19,7 @@ export function readEmulator(): Emulator | undefined {
   if (!hasCustomEndpoint())
     throw fatal(
       'settings-conflict',
-      `LANEKEEPER_EMULATOR is ${name}, but AWS_ENDPOINT_URL is not set, so a stack without alarms would be deployed to real AWS. Set both variables for an emulator, or neither for AWS`,
+      `LANEKEEPER_EMULATOR is ${name}, but AWS_ENDPOINT_URL is not set, so a stack that is built for an emulator would be deployed to real AWS. Set both variables for an emulator, or neither for AWS`,
     );
   return emulator;
 }

@@ -184,7 +184,10 @@ const hasAllLimits = (value: unknown): value is FunctionLimits =>
   limitNames.every((name) => isLimit(toFields(value)[name]));
 
 export function readOptionalNameMap(variable: string, env: EnvironmentVariables): NameMap {
-  return env[variable] === undefined ? {} : readNameMap(variable, env);
+  if (env[variable] === undefined) return {};
+  if (env[variable] !== '') return readNameMap(variable, env);
+  const message = `the environment variable ${variable} is empty. Unset it, or set it to a JSON object of strings`;
+  throw unavailable('setting-missing', message, { facts: { variable } });
 }
 
 function readNameMap(variable: string, env: EnvironmentVariables): NameMap {
@@ -199,19 +202,9 @@ function requireVariable(variable: string, env: EnvironmentVariables): string {
   if (value !== undefined && value !== '') return value;
   throw unavailable(
     'setting-missing',
-    `the environment variable ${variable} is not set. ${explainWhoSets(variable)}. To use "lanekeeper dev" instead of AWS, load .lanekeeper/dev.env`,
+    `the environment variable ${variable} is not set. With CDK, it comes from a method such as grantSubmit, grantReadTables, submitEnvironment or workerEnvironment. Without CDK, set it yourself. To use "lanekeeper dev" instead of AWS, load .lanekeeper/dev.env`,
     { facts: { variable } },
   );
-}
-
-function explainWhoSets(variable: string): string {
-  // No grant sets this variable, because only lanekeeper's built-in functions need it.
-  if (variable === environmentVariables.jobs)
-    return 'Copy its value from the manifest of your deployment';
-  let grants = 'grantSubmit';
-  if (variable === environmentVariables.tables) grants += ' or grantReadTables';
-  if (variable === environmentVariables.bucket) grants += ' or grantReadFiles';
-  return `In your CDK stack, ${grants} sets this variable on a Lambda function, and submitEnvironment() returns it for a container`;
 }
 
 export function malformedVariableFailure(variable: string, expected: string): Failure {

@@ -46,15 +46,15 @@ describe('LANEKEEPER_JOBS', () => {
       'retentionDays must be at least 1',
     ]),
     ['30', 'there is no setting "30"'],
-    ['concurrency=3', 'a limit needs both a name in "limit"'],
+    ['concurrency=3', 'a limit needs both limit=NAME'],
     [
       'limit=bank concurrency=0',
-      'a limit needs both a name in "limit" and a "concurrency" of at least 1',
+      'a limit needs both limit=NAME and concurrency=N, where N is at least 1',
     ],
     ['limit=bank concurrency=3 intervalMs=0', 'intervalMs must be above 0'],
   ])('refuses "%s"', async (text, problem) => {
     await expect(connect(`{"a":"${text}"}`).read()).rejects.toThrow(
-      `job "a" has "${text}" in LANEKEEPER_JOBS, but ${problem}`,
+      `LANEKEEPER_JOBS has the invalid settings "${text}" for job "a", because ${problem}`,
     );
   });
 });

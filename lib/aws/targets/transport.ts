@@ -41,7 +41,8 @@ export interface Transport {
 /** The result for a message that the response doesn't mention. We don't assume that such a message was sent. */
 export const missingResult: SendResult = {
   kind: 'outage',
-  reason: 'the response has no result for this message',
+  reason:
+    'AWS did not confirm that it received this message, so lanekeeper treats the message as not sent',
 };
 
 /** Errors about the content of a request (API references of SendMessageBatch, PublishBatch and PutEvents). */

@@ -198,7 +198,11 @@ describe('a message in a request to a queue', () => {
     );
 
     expect(results).toEqual([
-      { kind: 'outage', reason: 'the response has no result for this message' },
+      {
+        kind: 'outage',
+        reason:
+          'AWS did not confirm that it received this message, so lanekeeper treats the message as not sent',
+      },
       { kind: 'sent' },
     ]);
   });
@@ -328,7 +332,11 @@ describe('a request to an event bus', () => {
       expect(results).toEqual([
         { kind: 'sent' },
         { kind, reason: `${ErrorCode}: stubbed` },
-        { kind: 'outage', reason: 'the response has no result for this message' },
+        {
+          kind: 'outage',
+          reason:
+            'AWS did not confirm that it received this message, so lanekeeper treats the message as not sent',
+        },
       ]);
     },
   );

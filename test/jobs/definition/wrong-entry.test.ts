@@ -49,20 +49,20 @@ describe('a container', () => {
     [
       'another definition on its queue',
       { [own]: orders },
-      'run "pay", according to LANEKEEPER_WORKER, but startWorker got "orders"',
+      'LANEKEEPER_WORKER says that this process is for "pay", but startWorker was asked to run "orders"',
     ],
     [
       'a second definition',
       { [own]: pay, [other]: bill },
-      'run "pay", according to LANEKEEPER_WORKER, but startWorker got "bill"',
+      'LANEKEEPER_WORKER says that this process is for "pay", but startWorker was asked to run "bill"',
     ],
-    ['the relay of postgres on its queue', { [own]: relay }, 'got "postgres"'],
+    ['the relay of postgres on its queue', { [own]: relay }, 'asked to run "postgres"'],
     [
       'its job, which has moved to a sharedQueue',
       { [own]: defineJob({ ...settings, name: 'pay', sharedQueue: 'money' }) },
-      'run "pay", according to LANEKEEPER_WORKER, but startWorker got "money"',
+      'LANEKEEPER_WORKER says that this process is for "pay", but startWorker was asked to run "money"',
     ],
-    ['a job that does not share its queue', { [own]: [refund, bill] }, 'got "bill"'],
+    ['a job that does not share its queue', { [own]: [refund, bill] }, 'asked to run "bill"'],
     [
       'its job on another queue',
       { [other]: pay },
