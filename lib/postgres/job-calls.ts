@@ -8,7 +8,7 @@
  */
 
 import { assertNever } from '../core/assert-never.ts';
-import { type Failure, fatal, isFailure } from '../core/failures/failure.ts';
+import { fatal, isFailure } from '../core/failures/failure.ts';
 import { checkKeyText, toMessageGroupId } from '../core/ids.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { InvocationScope } from '../core/ports/invocation-scope.ts';
@@ -135,13 +135,15 @@ async function applyCall(backend: Backend, engine: RelayEngine, call: JobCall, r
 
 /** Throws a permanent refusal if the result of a call says that the job doesn't exist or has already finished. */
 function requireChange(call: JobCall, { kind }: { readonly kind: string }): void {
-  if (kind === 'missing') throw refusal(call, 'job-missing', 'does not exist. Submit it first');
-  if (kind === 'ended' || kind === 'finished') throw refusal(call, 'job-ended', 'has finished');
-}
-
-function refusal({ kind, name, key }: JobCall, code: string, state: string): Failure {
-  return fatal(
-    code,
-    `postgres.${kind} had no effect, because job "${name}" with the key ${JSON.stringify(key)} ${state}`,
-  );
+  const job = `job "${call.name}" with the key ${JSON.stringify(call.key)}`;
+  if (kind === 'missing')
+    throw fatal(
+      'job-missing',
+      `postgres.${call.kind} had no effect, because ${job} does not exist. Submit it first`,
+    );
+  if (kind === 'ended' || kind === 'finished')
+    throw fatal(
+      'job-ended',
+      `postgres.${call.kind} had no effect, because ${job} has already finished. lanekeeper won't retry the call, so check how the job ended`,
+    );
 }

@@ -39,7 +39,8 @@ it("gives a second stack, dev and startLocal none of the owner's messages, and s
   await deploy(project.pool, 'emulator', '000000000000').runRelay();
   await staging.runRelay();
   await staging.send('audit', 'ada', ...texts);
-  const sentence = /belongs to the deployment with the queue \S+:staging\.fifo.*lanekeeper\.owner/;
+  const sentence =
+    /another deployment already uses this database \(its queue is \S+:staging\.fifo.*lanekeeper\.owner/;
 
   await branch.runRelay();
   await expect(startLocal({ postgres: branch.postgres })).rejects.toThrow(sentence);

@@ -107,7 +107,7 @@ function checkQueueRetention(
 ): QueueProblem | undefined {
   const needed = findNeededRetention(reader);
   if (retentionSeconds >= needed) return undefined;
-  const text = `deletes messages after ${retentionSeconds} s, but its handler may let them wait for ${needed} s`;
+  const text = `deletes messages after ${retentionSeconds} s, but lanekeeper expects it to keep them for ${needed} s, to leave time for retries and outages`;
   return { code: 'queue-retention-short', text, needed };
 }
 
@@ -141,7 +141,7 @@ function checkReceiveCount(
  */
 function checkMessageSize({ maxMessageBytes = Infinity }: QueueShape): QueueProblem | undefined {
   if (maxMessageBytes >= sizeLimits.sqsMessage) return undefined;
-  const text = `accepts messages of up to ${maxMessageBytes} bytes, but a message grows when it is dead-lettered or redriven`;
+  const text = `accepts messages of up to ${maxMessageBytes} bytes, but must accept ${sizeLimits.sqsMessage}, because a message grows when it is dead-lettered or redriven`;
   return { code: 'queue-messages-small', text, needed: sizeLimits.sqsMessage };
 }
 

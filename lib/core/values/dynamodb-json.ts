@@ -126,7 +126,8 @@ export const formatWithoutSets: ValueFormat & Required<Pick<ValueFormat, 'judgeN
     );
   },
   judgeName(name) {
-    if (name === '') return 'has an empty name, which DynamoDB refuses. Give it one';
+    if (name === '')
+      return 'is a field whose name is an empty string, which DynamoDB refuses. Rename the field';
     return isWellFormed(name) ? undefined : `has a name with ${halfCharacter}`;
   },
 };
