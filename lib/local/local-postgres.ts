@@ -60,7 +60,7 @@ export class LocalPostgres implements DatabaseWatch {
       run: (work) => this.#run(work),
       onSend: () => {
         this.#lastSend = parts.clock.now();
-        this.#recordBacklog('a message was sent');
+        this.#recordBacklog('one was added recently');
       },
       checkJob: (name) => requireStarted(parts, name),
     };
@@ -94,13 +94,17 @@ export class LocalPostgres implements DatabaseWatch {
   async confirmEmptyOutbox(): Promise<boolean> {
     // `oldest` is the age of the outbox's oldest row, and is 0 only if there are no rows.
     const { oldest } = await this.#postgres['~database'].call<{ oldest: number }>('measure');
-    if (oldest > 0) this.#recordBacklog('a transaction has not woken the relay');
+    if (oldest > 0)
+      this.#recordBacklog(
+        'lanekeeper has not read the newest ones yet. If you commit a transaction yourself, call postgres.wake() afterwards',
+      );
     return oldest === 0;
   }
 
   /** Describes the work that `runUntilIdle` still has to wait for. */
   *findPendingWork(): Generator<string> {
-    if (this.#backlog !== undefined) yield `postgres: the outbox is not empty: ${this.#backlog}`;
+    if (this.#backlog !== undefined)
+      yield `the PostgreSQL outbox may still have unsent messages, because ${this.#backlog}`;
   }
 
   /** Waits in real time while the unfinished operations can make progress. Returns whether it had to wait. */
@@ -152,12 +156,12 @@ export class LocalPostgres implements DatabaseWatch {
   #observe(event: TelemetryEvent): void {
     if (event.kind === 'outbox-blocked' || event.kind === 'outbox-relay-failed') {
       const { code, message } = event.failure;
-      this.#recordBacklog(`the relay last failed with ${code}: ${message}`);
+      this.#recordBacklog(`the last attempt to send them failed with ${code}: ${message}`);
     }
     if (event.kind !== 'outbox-measured') return;
     if (event.oldest === 0) this.#backlog = undefined;
     // Rows usually remain because the relay couldn't send them, and has *blocked* their groups until it tries again.
-    else this.#recordBacklog(this.#backlog ?? 'it has blocked groups');
+    else this.#recordBacklog(this.#backlog ?? 'lanekeeper could not send them all in its last run');
   }
 
   #recordBacklog(reason: string): void {

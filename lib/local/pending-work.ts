@@ -1,8 +1,5 @@
 /*
  * Finds the work that `local.runUntilIdle` still has to wait for, and describes it for a test that times out.
- *
- * The descriptions name two of lanekeeper's built-in functions. The *relay* reads the stream of the jobs table, and the
- * *timer* runs every minute to handle the jobs that are due.
  */
 
 import { inspect } from 'node:util';
@@ -38,10 +35,12 @@ export function* findPendingWork(parts: LocalParts, postgres?: LocalPostgres): G
   yield* findPendingJobs(parts);
   for (const schedule of parts.schedules)
     if (findScheduleDueTime(parts, schedule) <= parts.clock.now())
-      yield `timer: schedule ${schedule.id} has a run to submit`;
+      yield `schedule ${schedule.id} is due, but its job has not been submitted yet`;
   // While an injected fault makes the indexes lag, `findPendingJobs` may miss a job that is due.
-  if (parts.faults.isDown('index')) yield 'timer: the indexes have not caught up';
-  if (!parts.streamMapping.isIdle()) yield 'relay: the stream has unprocessed records';
+  if (parts.faults.isDown('index'))
+    yield 'the injected outage of "index" has not ended yet, so some jobs may still be due';
+  if (!parts.streamMapping.isIdle())
+    yield 'lanekeeper has not yet processed the latest changes to its jobs table';
 }
 
 /** Looks through the index `due`, which contains every job for which lanekeeper still has something to do. */
@@ -58,11 +57,11 @@ function describePendingMessages(
 ): readonly string[] {
   const messages = queue.messages();
   if (messages.length === 0)
-    return mapping.isIdle() ? [] : [`queue ${queue.name}: a batch is running`];
+    return mapping.isIdle() ? [] : [`queue ${queue.name} is still processing a batch`];
   const failures = describeLastFailures(telemetry);
   const thrown = mapping instanceof QueueMapping ? describeThrown(mapping.lastError) : '';
   return messages.map(({ id, group, receiveCount, lineage }) => {
-    const text = `queue ${queue.name}: a message of group ${group}, received ${receiveCount} times${failures.get(id) ?? thrown}`;
+    const text = `queue ${queue.name} still has a message in group ${group} (receive count: ${receiveCount})${failures.get(id) ?? thrown}`;
     return isRecursiveLoop(queue, lineage) ? `${text}. ${recursiveLoopAdvice}` : text;
   });
 }
@@ -80,7 +79,10 @@ function describeLastFailures(telemetry: readonly TelemetryEvent[]): ReadonlyMap
   return new Map(
     telemetry
       .filter((event) => event.kind === 'message-failed')
-      .map(({ messageId, failure }) => [messageId, `, last failed with ${formatFailure(failure)}`]),
+      .map(({ messageId, failure }) => [
+        messageId,
+        `. The message last failed with ${formatFailure(failure)}`,
+      ]),
   );
 }
 
@@ -105,11 +107,13 @@ function isPending(job: JobRow, now: number): boolean {
 }
 
 function describePendingJob({ sqs }: LocalParts, job: JobRow): string {
-  const { id, name, status, reason, generation, failure } = job;
-  if (job.dueKey?.startsWith('clean')) return `job ${id}: waiting for the cleanup`;
-  if (job.published < job.lastEvent) return `job ${id}: ${status}, with an unpublished event`;
+  const { id, name, status, reason, failure } = job;
+  if (job.dueKey?.startsWith('clean'))
+    return `job ${id} has ended, but lanekeeper has not cleaned up after it yet`;
+  if (job.published < job.lastEvent)
+    return `job ${id} has the status "${status}", but lanekeeper has not yet published all its events`;
   if (!sqs.sendTargets.has(targets.job(name)))
-    return `job ${id}: no worker for "${name}". Add it to the jobs of startLocal`;
-  const lastFailure = failure ? `, last failed with ${formatFailure(failure)}` : '';
-  return `job ${id}: ${status}${reason ? ` (${reason})` : ''}, generation ${generation}${lastFailure}`;
+    return `job ${id} can't run, because there is no worker for "${name}". Add it to the jobs of startLocal`;
+  const lastFailure = failure ? `. It last failed with ${formatFailure(failure)}` : '';
+  return `job ${id} still has the status "${status}"${reason ? ` (reason: ${reason})` : ''}${lastFailure}`;
 }

@@ -52,8 +52,10 @@ describe('the message of a failure', () => {
     expect(await local.runUntilIdle({ timeout: minutes(1) })).toEqual({
       kind: 'timed-out',
       waiting: [
-        expect.stringMatching(/times, last failed with down: the shop is down$/),
-        expect.stringMatching(/times$/),
+        expect.stringMatching(
+          /receive count: \d+\)\. The message last failed with down: the shop is down$/,
+        ),
+        expect.stringMatching(/\(receive count: \d+\)$/),
       ],
     });
   });

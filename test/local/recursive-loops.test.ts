@@ -40,7 +40,11 @@ describe('recursive loop detection', () => {
     expect(await countDown(17, { 'ping.fifo': 'ping.fifo' })).toEqual({
       kind: 'timed-out',
       runs: 16,
-      waiting: [expect.stringMatching(/^queue ping.fifo: .* recursive loop.* retryLater/)],
+      waiting: [
+        expect.stringMatching(
+          /^queue ping.fifo still has a message .* recursive loop.* retryLater/,
+        ),
+      ],
     });
   });
 

@@ -66,7 +66,7 @@ describe('runUntilIdle', () => {
     const view = await local.jobs.get(loopJob, 'a');
     expect(result).toEqual({
       kind: 'timed-out',
-      waiting: [`job ${view?.id}: waiting (retry), generation ${view?.generation}`],
+      waiting: [`job ${view?.id} still has the status "waiting" (reason: retry)`],
     });
     expect(local.clock.now() - start).toBe(minutes(55));
   });
@@ -78,7 +78,7 @@ describe('runUntilIdle', () => {
     expect(await local.runUntilIdle({ timeout: seconds(1) })).toEqual({
       kind: 'timed-out',
       waiting: [
-        'queue orders.fifo: a message of group A, received 1 times, last failed with Error: no',
+        'queue orders.fifo still has a message in group A (receive count: 1). The message last failed with Error: no',
       ],
     });
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
@@ -95,8 +95,8 @@ describe('runUntilIdle', () => {
     expect(await local.runUntilIdle({ timeout: minutes(2) })).toEqual({
       kind: 'timed-out',
       waiting: [
-        expect.stringMatching(/^job walk-[0-9a-f]+: queued, generation 0$/),
-        'relay: the stream has unprocessed records',
+        expect.stringMatching(/^job walk-[0-9a-f]+ still has the status "queued"$/),
+        'lanekeeper has not yet processed the latest changes to its jobs table',
       ],
     });
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });

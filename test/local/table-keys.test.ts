@@ -147,7 +147,9 @@ describe('a table with its own keys', () => {
   it('refuses a query with the names of other keys, as DynamoDB would', async () => {
     const rows = createBackend().store.query('shop', { pk: 'a' });
 
-    await expect(rows[Symbol.asyncIterator]().next()).rejects.toThrow('not named pk and sk');
+    await expect(rows[Symbol.asyncIterator]().next()).rejects.toThrow(
+      'expects table "shop" to have the keys { pk, sk }',
+    );
   });
 
   it.each([

@@ -79,7 +79,10 @@ function requireListField(field: string, value: FieldValue): readonly RowValue[]
 
 function wrongTypeFailure(field: string, expected: string, value: unknown): Failure {
   const type = value === null ? 'null' : typeof value;
-  return fatal('write-invalid', `"${field}" must be ${expected} for this update, got ${type}`);
+  return fatal(
+    'write-invalid',
+    `this update needs ${expected} in the field "${field}", but the table holds a value of type ${type} there. Correct the stored value first, or replace it with "set"`,
+  );
 }
 
 /**

@@ -135,11 +135,14 @@ export class MemoryStore implements Store {
     const { primaryIndex, partitionKey, sortKey } = this.#getTable(table);
     checkKey(table, { pk: query.pk });
     const { pk, sk } = query.keyNames ?? { pk: 'pk', sk: 'sk' };
-    if (partitionKey.name !== pk || (sortKey?.name ?? sk) !== sk)
+    if (partitionKey.name !== pk || (sortKey?.name ?? sk) !== sk) {
+      const expected = [pk, sk].filter(Boolean).join(', ');
+      const actual = [partitionKey.name, sortKey?.name].filter(Boolean).join(', ');
       throw unavailable(
         'key-mismatched',
-        `the keys of table "${table}" are not named ${pk} and ${sk}. Give their names as keyNames`,
+        `the query expects table "${table}" to have the keys { ${expected} }, but the table has { ${actual} }. Use the same defineTable for the query as in your config`,
       );
+    }
     const index = query.index === undefined ? primaryIndex : this.#getIndex(table, query.index);
     for (const row of index.query(query)) yield copyRow(row);
   }

@@ -1,5 +1,6 @@
 import { fatal } from '../../core/failures/failure.ts';
 import { toFields } from '../../core/values/fields.ts';
+import { faultPoints } from './fault-points.ts';
 import type { FaultTarget, KnownNames } from './faults.ts';
 
 export function checkFaultTarget(target: FaultTarget, names: KnownNames | undefined): void {
@@ -13,6 +14,19 @@ export function checkFaultTarget(target: FaultTarget, names: KnownNames | undefi
         `the setting "${field}" of an injected fault must be an integer of at least 1, got ${value}`,
       );
   }
+}
+
+export function checkFaultPoint({ at, when }: Extract<FaultTarget, { at: unknown }>): void {
+  if (!faultPoints.includes(at))
+    throw fatal(
+      'fault-invalid',
+      `the setting "at" of an injected fault is ${JSON.stringify(at)}, which is unknown. Use one of: ${faultPoints.join(', ')}`,
+    );
+  if (when !== 'before' && when !== 'after')
+    throw fatal(
+      'fault-invalid',
+      `the setting "when" of an injected fault must be "before" or "after", got ${JSON.stringify(when)}`,
+    );
 }
 
 /** A fault with a misspelled name would never trigger, and its test would pass without it. */

@@ -42,9 +42,15 @@ export function createMemorySender(
       checkSendRequest(messages);
       const target = targetsByName.get(name);
       if (target === undefined)
-        return failAll(messages, `the queue or topic "${name}" does not exist`);
+        return failAll(
+          messages,
+          `the queue or topic "${name}" does not exist. Correct the name, or add the missing job or queue to your config`,
+        );
       if (faults?.isDown(getServiceName(name, target)))
-        return failAll(messages, `the queue or topic "${name}" is unavailable`);
+        return failAll(
+          messages,
+          `the queue or topic "${name}" is unavailable until the injected outage ends`,
+        );
       if (scope?.isOpen() === false) return failAll(messages, 'the invocation has ended');
 
       // `trigger` uses up and returns the fault, if a test has injected it. `publish` stands for any request to send.

@@ -229,14 +229,14 @@ describe('a simulation', () => {
       expect(await simulate({ ...settings, check })).toMatchObject({
         seed: 1,
         reason: expect.stringMatching(
-          /^no winner\nThis run may not repeat.*Math\.random.*Reset your state in scenario.*the row job#draw-.*"lot"/,
+          /^no winner\nThis run may not be reproducible.*Math\.random.*reset your own state at the start of your "scenario".*the row job#draw-.*"lot"/,
         ),
       });
     });
 
     it('fails if it is one of our own, which must be deterministic', async () => {
       expect(await simulateWithCheckers(settings)).toMatchObject({
-        reason: expect.stringMatching(/^This run may not repeat/),
+        reason: expect.stringMatching(/^This run may not be reproducible/),
       });
     });
   });

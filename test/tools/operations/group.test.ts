@@ -193,7 +193,7 @@ describe('a group that waits for an event', () => {
     project.local.faults.outage('events', minutes(7));
     for (const key of ['first', 'second']) await project.submit(key);
     const explanation =
-      'The group waits until the event "payout.succeeded" is published. The last attempt to publish it failed with "the queue or topic "events" is unavailable". If you do nothing, lanekeeper keeps trying. Fix the SNS topic and run "lanekeeper outbox retry --stack shop", or give up on the event with "lanekeeper outbox drop payout first --stack shop".';
+      'The group waits until the event "payout.succeeded" is published. The last attempt to publish it failed with "the queue or topic "events" is unavailable until the injected outage ends". If you do nothing, lanekeeper keeps trying. Fix the SNS topic and run "lanekeeper outbox retry --stack shop", or give up on the event with "lanekeeper outbox drop payout first --stack shop".';
     return { ...project, explanation };
   }
 
