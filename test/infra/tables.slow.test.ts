@@ -122,9 +122,11 @@ describe.each(['Table', 'TableV2'] as const)('an existing %s', (kind) => {
 
   it('is refused if its time to live would never delete the removed rows of a projection', () => {
     expect(validate(shop, 'expiresAt')).toMatch(
-      /is expiresAt, but .* expiry time of its rows to "ttl"/,
+      /is expiresAt, but .* needs it to be "ttl"\. Pass timeToLiveAttribute: 'expiresAt' to defineTable/,
     );
-    expect(validate(expiring)).toMatch(/is not set, but .* expiry time of its rows to "expiresAt"/);
+    expect(validate(expiring)).toMatch(
+      /is not set, but .* needs it to be "expiresAt".* DynamoDB deletes a row/,
+    );
   });
 });
 

@@ -172,7 +172,7 @@ export function buildQueueKeyRule(queue: sqs.IQueue, sender: string): Rule {
   const managedKey = isKmsManaged ? 'KMS_MANAGED' : findAwsManagedAlias(queue.encryptionMasterKey);
   return {
     holds: managedKey === undefined,
-    message: `${queue.node.path} is encrypted with ${managedKey}, whose key ${sender} may not use. Choose SQS_MANAGED or a key of your own`,
+    message: `${queue.node.path} is encrypted with ${managedKey}, so ${sender} can't send to it. Encrypt the queue with SQS_MANAGED or a KMS key of your own`,
   };
 }
 
@@ -209,7 +209,7 @@ function warnOfImportedPolicies(lanekeeper: Construct, props: LanekeeperProps, p
   for (const { node } of queues.filter(isImported))
     annotations.addWarningV2(
       'lanekeeper:importedQueue',
-      `${node.path} is imported, so its own policy must let the topic send to it. "lanekeeper doctor" checks this, and prints the command`,
+      `${node.path} is imported, so lanekeeper can't give the SNS topic permission to send to it. After you deploy, run "lanekeeper doctor". If the permission is missing, it prints the command that adds it`,
     );
   for (const { node } of [...keys].flatMap((key) => key ?? []).filter(isImported))
     annotations.addWarningV2(

@@ -40,7 +40,7 @@ export function warnOfMissingPackages(
     for (const path of loaded.filter((each) => matchesPackage(each, missing))) {
       Annotations.of(scope).addWarningV2(
         'lanekeeper:missing-package',
-        `the function "${name}" may fail to start, because it imports ${path}, which only another function lists in bundling.nodeModules. If "${name}" needs the package, add it to functions.${name}.bundling.nodeModules. Otherwise replace the import with await import('${path}') inside the code that uses the package`,
+        `the function "${name}" may fail to start, because it imports ${path}, which is installed only for another function. Add the package to functions.${name}.bundling.nodeModules. If "${name}" only shares a file with the code that needs the package, let that code load it with await import('${path}') instead`,
       );
     }
   }

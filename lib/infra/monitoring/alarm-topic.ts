@@ -82,7 +82,7 @@ function listAccountRules(scope: Construct, topic: sns.ITopic): Rule[] {
   return [
     {
       holds: topic.node.root.node.findAll().some((node) => isPolicyOf(topic, node)),
-      message: `alarmTopic (${topic.node.path}) is in another account (${topic.env.account}) and has no policy, so every alarm would be silent. Give the topic any policy, and lanekeeper will add the permission for its alarms. For example, enforceSSL: true creates a policy`,
+      message: `alarmTopic (${topic.node.path}) is in another account (${topic.env.account}) and has no policy that lets this account publish, so every alarm would be silent. Set enforceSSL: true on the topic. CDK then creates a topic policy, to which lanekeeper adds the permission for its alarms`,
     },
   ];
 }

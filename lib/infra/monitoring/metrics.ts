@@ -53,7 +53,7 @@ export function findOwnMetric(
   const names = listValidNames(plan, metric);
   if (names === undefined && name !== undefined)
     throw settingFailure(
-      `the metric "${metric}" belongs to the whole deployment. Remove the name ${JSON.stringify(name)}`,
+      `the metric "${metric}" exists only for the whole deployment. Remove the second argument of metric(), ${JSON.stringify(name)}`,
     );
   if (names !== undefined && !names.some((each) => each === name))
     throw settingFailure(

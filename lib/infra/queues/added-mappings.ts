@@ -24,7 +24,7 @@ function buildSourceRule(
   );
   return {
     holds: kind === 'fifo-handler' || isOwnQueue,
-    message: `${node.path} adds a second event source to a function that can handle only its own queue. Remove that event source. To read another queue, add a new defineQueue to the config, and pass the queue as the prop functions.NEW_NAME.queue. Don't set that prop for a name that is already deployed, because that deletes its current queue`,
+    message: `${node.path} adds a second event source to a function that can handle only its own queue. Remove that event source, add a defineQueue with a new name, and pass the second queue as the prop functions.NEW_NAME.queue. Don't reuse the name of a deployed handler, because its current queue would be deleted`,
   };
 }
 

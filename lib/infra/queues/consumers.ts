@@ -68,6 +68,6 @@ export function warnOfUnknownJobs(scope: Construct, { workers, jobs }: Project):
     for (const job of awaitedJobs.filter((awaited) => !jobs.some((own) => own.name === awaited)))
       Annotations.of(scope).addWarningV2(
         'lanekeeper:unknownJob',
-        `consumer "${name}" would get no events from job "${job}", because that job is not in the config. Add the job to the config. If another stack runs the job, both stacks must use the same SNS topic, so pass that stack's topic as the prop "topic". If they already share a topic, acknowledge this warning`,
+        `consumer "${name}" would get no events from job "${job}", because that job is not in the config. If another stack runs the job, let both stacks share one SNS topic through the prop "topic", and acknowledge this warning if it remains. If no stack runs the job, add it to the config`,
       );
 }

@@ -37,7 +37,7 @@ export function useExistingQueue(
   if (deadLetters !== undefined) return { queue, deadLetters };
   throw fatal(
     'settings-conflict',
-    `${owner.node.path}: the queue ${queue.node.path} has no known dead-letter queue. Give the queue a dead-letter queue, and also pass that one as the prop "deadLetterQueue"`,
+    `${owner.node.path}: the queue ${queue.node.path} has no dead-letter queue that CDK can see. Pass its dead-letter queue as the prop "deadLetterQueue". If the queue doesn't have one yet, give it one first`,
   );
 }
 
@@ -65,7 +65,7 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
     {
       holds: queue === undefined || contentBasedDeduplication === undefined,
       message:
-        'contentBasedDeduplication applies only to a new queue. Set it on your own queue instead',
+        'contentBasedDeduplication has no effect when you pass an existing queue as the prop "queue". Set it on that queue instead',
     },
   ]);
 }

@@ -66,6 +66,10 @@ function listDefinitionRules(
     .join(', ');
   const keys = formatKeys(actual);
   const timeToLive = actual.timeToLiveAttribute;
+  const timeToLiveAdvice =
+    timeToLive === undefined
+      ? "Set the same timeToLiveAttribute on the table and in defineTable. Choose an attribute that your rows don't use for anything else, because DynamoDB deletes a row once the time in that attribute has passed"
+      : `Pass timeToLiveAttribute: '${timeToLive}' to defineTable`;
   return [
     {
       holds: keys === expectedKeys,
@@ -74,7 +78,7 @@ function listDefinitionRules(
     {
       // The TTL attribute matters only if a projection, which updates the table from events, writes rows that expire.
       holds: !hasExpiringRows || timeToLive === timeToLiveAttribute,
-      message: `the timeToLiveAttribute of tables.${name} is ${timeToLive ?? 'not set'}, but a projection in ${configPath} writes the expiry time of its rows to "${timeToLiveAttribute}". Set the table's timeToLiveAttribute to "${timeToLiveAttribute}", or pass the table's existing timeToLiveAttribute to defineTable`,
+      message: `the timeToLiveAttribute of tables.${name} is ${timeToLive ?? 'not set'}, but a projection in ${configPath} needs it to be "${timeToLiveAttribute}". ${timeToLiveAdvice}`,
     },
   ];
 }

@@ -194,7 +194,7 @@ describe('a reader of tables in another app', () => {
 
     expect(parseTables(readEnvironment(api))).toEqual({ wallets: 'own-table' });
     expect(() => bare.grantReadTables(api, ['wallets'])).toThrow(
-      /"wallets" .* not among the tables of Test\/Bare \(none\).* add it to "tables" in your call of Lanekeeper\.fromAttributes/,
+      /"wallets" .* not among the tables of Test\/Bare \(none\).* add the table under that name to "tables" in your call of Lanekeeper\.fromAttributes/,
     );
   });
 });

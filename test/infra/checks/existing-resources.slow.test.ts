@@ -203,7 +203,7 @@ describe('existing resources of a Lanekeeper', () => {
       () => ({ eventBus: { eventBusArn: 'arn:aws:events:us-east-1:123456789012:event-bus/shop' } }),
     ],
     [
-      'Data/Audit is encrypted with alias/aws/sqs, whose key SNS may not use',
+      "Data/Audit is encrypted with alias/aws/sqs, so SNS can't send to it",
       (stack) => {
         const encryptionMasterKey = kms.Alias.fromAliasName(stack, 'Key', 'alias/aws/sqs');
         const queue = createQueue(stack, 'Audit', { encryptionMasterKey });
@@ -333,7 +333,10 @@ describe('the queue of a handler', () => {
       withArn('arn:aws:sqs:us-east-1:123456789012:orders.fifo'),
     ],
     ['"queue" and "deadLetterQueue" are both Test/Queue', withArn(arn('sqs', 'orders-dead.fifo'))],
-    ['has no known dead-letter queue', (stack) => ({ queue: importQueues(stack, 'orders').queue })],
+    [
+      'has no dead-letter queue that CDK can see',
+      (stack) => ({ queue: importQueues(stack, 'orders').queue }),
+    ],
     [
       'visibility timeout of 360 s, but the timeout of its function calls for 720 s',
       (stack) => ({ queue: createQueue(stack, 'Queue'), timeout: Duration.minutes(2) }),
@@ -346,7 +349,7 @@ describe('the queue of a handler', () => {
       },
     ],
     [
-      'maxReceiveCount (5) applies only to a new queue',
+      'maxReceiveCount (5) has no effect when you pass an existing queue',
       (stack) => ({ queue: createQueue(stack, 'Queue'), maxReceiveCount: 5 }),
     ],
     [
@@ -358,7 +361,7 @@ describe('the queue of a handler', () => {
       (stack) => ({ ...importQueues(stack, 'orders'), queue: createQueue(stack, 'Queue') }),
     ],
     [
-      'applies only to a new queue',
+      'has no effect when you pass an existing queue',
       (stack) => ({ ...importQueues(stack, 'orders'), contentBasedDeduplication: true }),
     ],
   ])('is refused: %s', (message, getProps) => {

@@ -94,7 +94,7 @@ describe('a setting that the construct would replace or ignore', () => {
       { functions: { copy: { memorySize: 256 } } },
     ],
     [
-      'functions.timer is ambiguous, because one of lanekeeper\'s built-in functions has the same name as job "timer"',
+      'functions.timer is ambiguous, because job "timer" in lanekeeper.config.ts has the same name as one of lanekeeper\'s built-in functions',
       { jobs: [defineEmptyJob('timer')], functions: { timer: {} } },
     ],
     ['"config" must be the path of your config', { config: {} as never }],

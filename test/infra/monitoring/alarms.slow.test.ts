@@ -153,9 +153,13 @@ describe('monitoring', () => {
   });
 
   it.each([
-    ['failed', undefined, 'got undefined. The metric "failed" exists for slow, render, greet, pay'],
+    [
+      'failed',
+      undefined,
+      'must name the job, queue or function to measure, got undefined. The metric "failed" exists for slow, render, greet, pay',
+    ],
     ['failed', 'orders', 'got "orders"'],
-    ['events-late', 'pay', 'Remove the name "pay"'],
+    ['events-late', 'pay', 'Remove the second argument of metric(), "pay"'],
     ['job-failed', 'pay', 'there is no metric "job-failed". Use one of: succeeded, failed'],
   ])('refuses the metric %s of %s, which would never have data', (metric, name, message) => {
     expect(() => mixedStack().lanekeeper.metric(metric as never, name)).toThrow(message);

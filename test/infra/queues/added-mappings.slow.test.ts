@@ -20,7 +20,7 @@ describe('an event source that is added to the function of a definition', () => 
     createLanekeeper({ queues }, stack).function(name).addEventSource(source);
 
     expect(() => toTemplate(stack)).toThrow(
-      /old.* adds a second event source.* add a new defineQueue/,
+      /old.* adds a second event source.* add a defineQueue with a new name/,
     );
   });
 

@@ -149,7 +149,7 @@ describe('an AWS service that sends to a QueueFunction', () => {
     rule(new QueueFunction(stack, 'Orders', { entry, queue, fifo: false }).queue, stack);
 
     expect(() => toTemplate(stack)).toThrow(
-      'Test/Queue is encrypted with KMS_MANAGED, whose key events.amazonaws.com may not use',
+      "Test/Queue is encrypted with KMS_MANAGED, so events.amazonaws.com can't send to it",
     );
   });
 
