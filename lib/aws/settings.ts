@@ -1,4 +1,4 @@
-import { type Failure, unavailable } from '../core/failures/failure.ts';
+import { unavailable } from '../core/failures/failure.ts';
 import type { Observer } from '../core/ports/backend.ts';
 import type { FunctionLimits } from '../core/resources/queue-limits.ts';
 import { environmentVariables, tables } from '../core/resources/resources.ts';
@@ -205,9 +205,4 @@ function requireVariable(variable: string, env: EnvironmentVariables): string {
     `the environment variable ${variable} is not set. With CDK, it comes from a method such as grantSubmit, grantReadTables, submitEnvironment or workerEnvironment. Without CDK, set it yourself. To use "lanekeeper dev" instead of AWS, load .lanekeeper/dev.env`,
     { facts: { variable } },
   );
-}
-
-export function malformedVariableFailure(variable: string, expected: string): Failure {
-  const message = `the environment variable ${variable} must be ${expected}`;
-  return unavailable('setting-malformed', message, { facts: { variable } });
 }

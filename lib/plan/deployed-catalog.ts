@@ -9,11 +9,11 @@
 
 import {
   type EnvironmentVariables,
-  malformedVariableFailure,
   type NameMap,
   readOptionalNameMap,
   resolveTargets,
 } from '../aws/settings.ts';
+import { unavailable } from '../core/failures/failure.ts';
 import type { Backend, DeployedJob } from '../core/ports/backend.ts';
 import { environmentVariables, targets } from '../core/resources/resources.ts';
 import type { Duration } from '../core/time.ts';
@@ -57,9 +57,11 @@ function parseCatalogJobs(json: string): readonly CatalogJob[] {
   const isJob = (job: CatalogJob | null) =>
     typeof job?.name === 'string' && Array.isArray(job.notifications);
   if (Array.isArray(jobs) && jobs.every(isJob)) return jobs;
-  throw malformedVariableFailure(
-    environmentVariables.catalog,
-    `a JSON list of jobs, got ${json.slice(0, 100)}. Copy the variable's value from commandLine.environment in .lanekeeper/build/manifest.json`,
+  const variable = environmentVariables.catalog;
+  throw unavailable(
+    'setting-malformed',
+    `the environment variable ${variable} must be a JSON list of jobs, got ${json.slice(0, 100)}. Set it to the output of: jq -r .commandLine.environment.${variable} .lanekeeper/build/manifest.json`,
+    { facts: { variable } },
   );
 }
 

@@ -112,7 +112,7 @@ describe('the code of a config', () => {
 
     expect(
       () => new Lanekeeper(stack, 'Jobs', { config, functionDefaults: { environment } }),
-    ).toThrow(/Invalid URL.*CDK tokens[^:]+: QUEUE_URL\. Check them on first use/s);
+    ).toThrow(/Invalid URL.*CDK tokens[^:]+: QUEUE_URL\. Read them inside your handler/s);
   });
 
   it('keeps the name of a class that refers to itself', () => {
@@ -278,7 +278,7 @@ describe('a config that cannot be deployed', () => {
         ),
         ...configFile(['bill', 'pay']),
       },
-      /pay\.ts throws when it is imported before the other files.* is undefined.*\n {2}at .*bill\.ts:3\n.*\n.*Move the code that it needs/,
+      /pay\.ts is part of an import cycle, and its Lambda function would crash.* is undefined.*\n {2}at .*bill\.ts:3\n.*\n.*move the code that \S*pay\.ts shares/,
     ],
     [
       'uses a job that has the name of another one',
@@ -298,7 +298,7 @@ describe('a config that cannot be deployed', () => {
         'bill.ts': jobFile('bill', 'uses: [pay]', "import { pay } from './contract.ts';"),
         ...configFile(['pay', 'bill']),
       },
-      /different groups or limits: .*pay\.ts, and .*bill\.ts uses job "pay" in .*contract\.ts.* defineJob\(declaration/,
+      /bill\.ts uses job "pay" in .*contract\.ts, but .*pay\.ts, has a different group or limit.* defineJob\(declaration/,
     ]),
     [
       'has names that differ only in case, whose entries would be one file on macOS',

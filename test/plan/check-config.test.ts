@@ -94,7 +94,7 @@ describe('a config is refused', () => {
     [
       'a consumer that fills gaps, but no jobs',
       { consumers: [overview] },
-      'consumer "overview" has a projection that reads missed events from the jobs table, but the config has no jobs',
+      'consumer "overview" has a deltaProjection that needs the jobs table to recover missed events, but a config without jobs has no such table',
     ],
     [
       'a consumer of an event that its job never publishes',
