@@ -171,7 +171,9 @@ describe('lanekeeper dev', () => {
     await waitUntil(async () => (await count(shop.pool, 'lanekeeper.blocks')) > 0);
     await waitUntil(async () => (await count(shop.pool, 'lanekeeper.outbox')) === 1);
 
-    await dev.waitForOutput(/the row \S+ for jobs blocks its group: row-malformed/);
+    await dev.waitForOutput(
+      /the message \S+ from the PostgreSQL outbox to jobs, so later messages wait .*: row-malformed/,
+    );
     expect(await count(shop.pool, '"Invoice"')).toBe(1);
     expect((await read('postgres')).value).toMatchObject({
       database: shop.name,

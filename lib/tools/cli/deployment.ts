@@ -201,7 +201,7 @@ export function namesDeployment(env: Shell['env'], { stack }: DeploymentOptions)
 /** Creates the error for a command that names no deployment. `advice` holds further sentences to append. */
 export function createUnnamedFailure(...advice: readonly string[]): Failure {
   const { tables, bucket, targets } = environmentVariables;
-  const message = `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. To work locally, start "lanekeeper dev" in this folder`;
+  const message = `no deployment is specified. Pass --stack with your stack's name, or start "lanekeeper dev" in this folder to work locally. If you deploy without CDK, set the environment variables ${tables}, ${bucket} and ${targets}`;
   return fatal('resources-unnamed', [message, ...advice].join('. '));
 }
 

@@ -55,10 +55,10 @@ function findErrors({
       'has no enabled trigger on lanekeeper.outbox, so new messages get no position and are never sent. Apply the output of "lanekeeper postgres sql" again',
     'postgres-sequence-behind':
       isSequenceBehind &&
-      "numbers new messages below those that wait, so they overtake them. That happens when rows are copied without their sequence. Run: select setval('lanekeeper.positions', max(position)) from lanekeeper.outbox",
+      "has an outdated outbox sequence, so new messages are sent before older ones that still wait. That happens when rows are copied without their sequence. Run: select setval('lanekeeper.positions', max(position)) from lanekeeper.outbox",
     'postgres-rows-unnumbered':
       rowsWithoutPosition > 0 &&
-      `has committed messages without a position (${rowsWithoutPosition}), which the relay doesn't see. Their order is lost. To send them, run: update lanekeeper.outbox set position = nextval('lanekeeper.positions'), committed_at = now() where position is null`,
+      `has outbox messages (${rowsWithoutPosition}) that are never sent, because they got no sequence number when they were committed. Their original order is lost. To send them anyway, run: update lanekeeper.outbox set position = nextval('lanekeeper.positions'), committed_at = now() where position is null`,
   };
 }
 
@@ -72,7 +72,7 @@ function findWarnings(facts: DatabaseFacts): Problems {
       `has a message that has waited for ${formatAge(oldest)}. ${showBacklog}`,
     'postgres-outbox-blocked':
       blocks > 0 &&
-      `has groups, queues or topics that a failed send blocks (${blocks}). ${showBacklog}`,
+      `has messages that are stuck behind a failed send (blocked groups, queues or topics: ${blocks}). ${showBacklog}`,
     'postgres-commit-asynchronous':
       synchronousCommit === 'off' &&
       'has synchronous_commit = off, so a crash can undo a transaction whose message was already sent. Turn it on',

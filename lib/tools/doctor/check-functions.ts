@@ -73,7 +73,7 @@ export async function checkRecursion(
     'recursive-loop': 'Allow',
   });
   const problem =
-    'sends messages to its own queue, so Lambda may stop it as a recursive loop. Allow that';
+    "sends messages to its own queue by design, but Lambda may stop it as a recursive loop. Turn off Lambda's loop detection for this function";
   return [
     { ...createFinding(handler, 'recursion-terminated', problem, 'warning'), repair: [call] },
   ];
@@ -123,7 +123,7 @@ export async function checkTimerRule(
 ): Promise<readonly Finding[]> {
   const sdk = await importEventBridge();
   const consequence =
-    'so jobs never continue after long waits, and messages and events that could not be sent are not retried';
+    'so jobs never continue after long waits, and nothing recovers the jobs and events that get stuck after a failure';
   const client = new sdk.EventBridgeClient(config);
   const { RuleNames = [] } = await access(timer, 'events:ListRuleNamesByTarget', () =>
     client.send(new sdk.ListRuleNamesByTargetCommand({ TargetArn: timer.id })),

@@ -29,7 +29,7 @@ export async function checkSubscriptions(
     if (SubscriptionArn === undefined) {
       // A consumer skips duplicates, but remembers processed events only for a limited time. A replay to all consumers
       // could therefore make the healthy ones process old events again, so we recommend `--for`.
-      const problem = `is not subscribed to ${id}, so it gets no events. Subscribe it, then send what it missed with "lanekeeper outbox replay --since TIME --for CONSUMER". Without --for, the other consumers would repeat the events that they no longer remember`;
+      const problem = `is not subscribed to ${id}, so it gets no events. Subscribe it, then send what it missed with "lanekeeper outbox replay --since TIME --for CONSUMER". Without --for, the other consumers may process old events a second time`;
       return [createFinding(queue, 'subscription-missing', problem)];
     }
     const { Attributes = {} } = await context.access(topic, 'sns:GetSubscriptionAttributes', () =>
@@ -61,7 +61,7 @@ function checkAttributes(
   // needs all events of a job. It treats an event that was filtered out as missing (a *gap*).
   if (FilterPolicy && FilterPolicy !== '{}') {
     const problem =
-      'has a subscription with a filter policy. Remove it if the consumer has a delta projection, which would treat the filtered events as missing';
+      'has a subscription with a filter policy, so it may not get every event. If the consumer calls deltaProjection(), which needs all events of a job, remove the filter policy';
     findings.push(createFinding(queue, 'subscription-filter', problem, 'warning'));
   }
   return findings;

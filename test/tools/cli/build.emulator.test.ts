@@ -154,7 +154,7 @@ describe('lanekeeper build', () => {
       timeoutSeconds: 90,
     });
     expect(stderr).toBe(
-      'Left out the variables of .env, unless your own code loads that file: MEMORY, PASSWORD. If the config needs one, set it in your shell\n',
+      'The build ignores these variables from .env: MEMORY, PASSWORD. If the config needs one, set it in your shell. If your own code loads .env, they still apply\n',
     );
   });
 
@@ -174,7 +174,7 @@ describe('lanekeeper build', () => {
     ['timeout: lk.hours(1)', 'orders.ts'],
     [
       "uses: [lk.defineTable({ name: 'a.b', item: z.object({ id: z.string() }), partitionKey: 'id' })]",
-      'the table "a.b"',
+      'a table with the invalid name "a.b"',
     ],
   ])('refuses %s, and writes no manifest', async (settings, message) => {
     const { cwd, folder } = createProject(settings);

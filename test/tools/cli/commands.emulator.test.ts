@@ -63,11 +63,17 @@ describe('--version', () => {
 
 describe('wrong usage', () => {
   it.each([
-    ['jobs list a', /^resources-unnamed: .*--stack, or set LANEKEEPER_TABLES,/],
+    [
+      'jobs list a',
+      /^resources-unnamed: .*--stack .* set the environment variables LANEKEEPER_TABLES,/,
+    ],
     ['jobs cancel', /^usage-wrong: expected NAME \[KEY\]/],
     ['jobs cancel a', /^usage-wrong: pass a KEY, or a filter/],
-    ['jobs retry a --force', /^usage-wrong: --force is for one job, so pass its KEY/],
-    ['jobs retry a --input 1', /^usage-wrong: --input is for one job/],
+    [
+      'jobs retry a --force',
+      /^usage-wrong: --force works only on a single job\. Add the job's key/,
+    ],
+    ['jobs retry a --input 1', /^usage-wrong: --input works only on a single job/],
     ['jobs retry a b --error bad', /^usage-wrong: pass either a KEY or filters/],
     ['jobs retry a --status running', /^usage-wrong: --status must be failed or .*"running"/],
     ['jobs erase a b', /^usage-wrong: --reason TEXT is required/],
@@ -80,7 +86,7 @@ describe('wrong usage', () => {
     ['outbox list --postgres --stack shop', /^usage-wrong: .* leave out --stack/],
     ['outbox replay --group G --as x', /^usage-wrong: --as works only together with --for/],
     ['outbox replay --group G --rate 0', /^usage-wrong: --rate .*"0"/],
-    ['doctor', /^resources-unnamed: .*--stack, or set LANEKEEPER_TABLES,/],
+    ['doctor', /^resources-unnamed: .*--stack .* set the environment variables LANEKEEPER_TABLES,/],
     ['doctor prod', /^usage-wrong: expected no arguments, got "prod"/],
     ['doctor --stack x --endpoint localhost:4566', /^setting-malformed: .*got "localhost:4566"/],
     ['dev --config none.ts', /^config-missing: there is no file .*none\.ts/],

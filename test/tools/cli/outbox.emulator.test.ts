@@ -162,7 +162,9 @@ describe('lanekeeper outbox replay', () => {
       ),
     });
     expect(byJob).toMatchObject({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n' });
-    expect(byJob.stderr).toContain('lists no consumers. The replay has no effect unless "mail"');
+    expect(byJob.stderr).toContain(
+      '"mail" in --for can\'t be checked, because this deployment doesn\'t list its consumers',
+    );
     expect(parseJsonLines(byGroup.stdout)).toMatchObject([
       { events: 1, sent: 1, unsent: [], dryRun: false },
     ]);

@@ -117,7 +117,9 @@ describe('the server of lanekeeper dev', () => {
   it('refuses a wrong token', async () => {
     const { store } = openBackend(services.url.replace('token', 'guess'));
 
-    await expect(store.read('own', key)).rejects.toThrow(/^the token in LANEKEEPER_DEV is not/);
+    await expect(store.read('own', key)).rejects.toThrow(
+      /^the dev server refused the token in LANEKEEPER_DEV/,
+    );
   });
 
   it.each(['store/rawRows', 'store/constructor'])('has no method %s', async (path) => {

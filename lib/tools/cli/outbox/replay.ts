@@ -124,7 +124,9 @@ function checkConsumers({ source, log }: Deployment, names: readonly string[]): 
   // `busConsumerName` doesn't count, because it is lanekeeper's own consumer, which forwards events to EventBridge.
   const listsUserConsumers = known.some((name) => name !== busConsumerName);
   if (listsUserConsumers) throw unknownNameError('consumer', unknown, known);
-  log(`this deployment lists no consumers. The replay has no effect unless "${unknown}" exists`);
+  log(
+    `the name "${unknown}" in --for can't be checked, because this deployment doesn't list its consumers. Check the spelling yourself, or the consumer that you mean will skip the replay`,
+  );
 }
 
 const noEvents = 'No published event matches, so there is nothing to replay.';
@@ -163,11 +165,11 @@ function listGaps({ incomplete, unreadable }: ReplayReport): readonly string[] {
   const gaps: string[] = [];
   if (unreadable > 0)
     gaps.push(
-      `The replay leaves out ${formatCount(unreadable, 'job')} with a row that is malformed, or that a newer deployment has written.`,
+      `The replay leaves out ${formatCount(unreadable, 'job')} that this command can't read. The saved data is either malformed or from a newer version of lanekeeper.`,
     );
   if (incomplete.length > 0)
     gaps.push(
-      `The earliest events of at least ${formatCount(incomplete.length, 'job')} are no longer stored, starting with ${incomplete[0]}.`,
+      `The replay leaves out the earliest events of at least ${formatCount(incomplete.length, 'job')}, because those events are no longer stored. One such job is ${incomplete[0]}.`,
     );
   return gaps;
 }

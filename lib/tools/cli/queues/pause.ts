@@ -56,7 +56,7 @@ async function waitForLambda(
     if (clock.now() >= deadline)
       throw transient(
         'state-not-reached',
-        `the event source mapping ${pending}, not ${final}. Run the command again, or check it in Lambda`,
+        `the command stopped waiting after 2 minutes, because the event source mapping ${pending}, not ${final}. Run the command again, or check the mapping's state in the Lambda console`,
       );
     progress.setDetail(() => `the event source mapping ${pending}`);
     await clock.sleep(seconds(2));

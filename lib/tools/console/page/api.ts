@@ -17,7 +17,7 @@ export async function readBody<Body>(
   const body = await response.json().catch(() => {
     // A console that is started again on the same port has another token.
     throw new Error(
-      `The console answered with HTTP ${response.status}. Open the address that lanekeeper printed last.`,
+      `The console answered with HTTP ${response.status}, perhaps because it was restarted. Open the latest URL that lanekeeper printed in your terminal.`,
     );
   });
   const { error } = (body ?? {}) as Partial<Refusal>;

@@ -32,9 +32,12 @@ export class DownloadBucket extends MemoryBucket {
   async download(key: string, { expires = '', signature = '' }): Promise<Response> {
     const refuse = (status: number, reason: string) => new Response(reason, { status });
     if (!isEqualInConstantTime(signature, this.#sign(key, expires)))
-      return refuse(403, 'this link is not from the running lanekeeper dev. Ask for a new one');
+      return refuse(
+        403,
+        'this link is invalid, perhaps because lanekeeper dev has restarted. Create a new link with file.url()',
+      );
     if (Number(expires) <= systemClock.now())
-      return refuse(403, 'this link has expired. Ask for a new one');
+      return refuse(403, 'this link has expired. Create a new link with file.url()');
     const info = await this.head(key);
     if (info === undefined) return refuse(404, 'this file has been deleted');
     return new Response(this.open(key), {

@@ -62,7 +62,7 @@ function findRefusal(headers: Headers, hasToken: boolean, version: string): stri
   if (headers.has('origin'))
     return 'lanekeeper dev refuses calls from a browser. Call it from your server code instead';
   if (!hasToken)
-    return 'the token in LANEKEEPER_DEV is not that of the lanekeeper dev at this port. Load the .lanekeeper/dev.env of its folder again';
+    return 'the dev server refused the token in LANEKEEPER_DEV. Load .lanekeeper/dev.env again, from the folder in which that server is running';
   const theirVersion = headers.get(versionHeader);
   if (theirVersion === version) return undefined;
   return `this process has lanekeeper ${theirVersion ?? 'of an unknown version'}, but lanekeeper dev has ${version}. Install the same version for both, and restart them`;
