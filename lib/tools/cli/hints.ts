@@ -1,7 +1,7 @@
 /*
  * A view of trouble ends with *hints*, which lead the operator to the next command. An operator may paste that command
- * without reading its help. So a hint never contains `--yes`, `--force` or `--from`, and it repeats the warnings that the
- * command itself won't show.
+ * without reading its help. So a hint never contains `--yes`, `--force` or `--from`, and it repeats the warnings that
+ * the command itself won't show.
  */
 
 import type { Offer } from '../operations/jobs/actions/requests.ts';
