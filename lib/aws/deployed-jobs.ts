@@ -47,7 +47,7 @@ function parseDeployedJob(name: string, text: string): DeployedJob {
   const problem = findInvalidField(fields);
   if (problem !== undefined) {
     const variable = environmentVariables.jobs;
-    const message = `the environment variable ${variable} has the invalid settings "${text}" for job "${name}", because ${problem}. Correct them to look like "retentionDays=30 limit=bank concurrency=3 intervalMs=100", or write "${noSettings}" if the job has no settings`;
+    const message = `job "${name}" has the invalid settings "${text}" in the environment variable ${variable} or in the option "jobs" of onAws, because ${problem}. Correct them to look like "retentionDays=30 limit=bank concurrency=3 intervalMs=100", or write "${noSettings}" if the job has no settings`;
     throw unavailable('setting-malformed', message, { facts: { variable } });
   }
 

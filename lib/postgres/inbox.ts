@@ -128,7 +128,7 @@ export class Inbox<Tx> {
 
 /** Builds the error for a worker whose job has been taken over by a newer worker. */
 function supersededFailure(step: string): Failure {
-  const message = `this attempt can't run step "${step}" any more, because a later attempt has taken over the job. Let this attempt end, and check the job for the result`;
+  const message = `this attempt can't run step "${step}" any more, because a later attempt has taken over the job. Let this attempt end, because the later attempt continues the job`;
   return new Failure('superseded', message, { action: 'retry-uncounted' });
 }
 

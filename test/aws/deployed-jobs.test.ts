@@ -54,7 +54,7 @@ describe('LANEKEEPER_JOBS', () => {
     ['limit=bank concurrency=3 intervalMs=0', 'intervalMs must be above 0'],
   ])('refuses "%s"', async (text, problem) => {
     await expect(connect(`{"a":"${text}"}`).read()).rejects.toThrow(
-      `LANEKEEPER_JOBS has the invalid settings "${text}" for job "a", because ${problem}`,
+      `job "a" has the invalid settings "${text}" in the environment variable LANEKEEPER_JOBS or in the option "jobs" of onAws, because ${problem}`,
     );
   });
 });

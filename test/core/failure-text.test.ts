@@ -107,7 +107,7 @@ describe('the text of a failure', () => {
     ],
     [
       new Proxy({}, { ownKeys: () => JSON.parse('') }),
-      { notStored: expect.stringContaining('throw an error') },
+      { notStored: expect.stringContaining('reading them throws') },
     ],
     ['a text', { value: 'a text' }],
     [{ '': 1 }, { '""': 1 }],

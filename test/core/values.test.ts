@@ -49,7 +49,7 @@ describe('a value', () => {
     ['order.a is a function', () => 's3cret'],
     ['order.a[1] is undefined', [1, undefined]],
     ['order.a[0] is undefined', Array(2 ** 30)],
-    ['order.a is an array with the field "index"', /s/.exec('s3cret')],
+    ['order.a is an array with the extra property "index"', /s/.exec('s3cret')],
     ['order.a has a field whose name is a symbol', { [Symbol('a')]: 's3cret' }],
     ['order.a.self refers to an object that contains it', cycle],
     ['order.a is an instance of Date. Convert it with toISOString()', new Date(0)],

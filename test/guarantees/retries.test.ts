@@ -20,7 +20,7 @@ describe('a retry of a job that has caught the error of a step', () => {
     await expect(local.retry()).rejects.toMatchObject({
       code: 'retry-needs-step',
       message: expect.stringMatching(
-        /"ship" has failed and that result is saved.*"charge", "ship", "refund".*refunded charge.*undone.*"force"/,
+        /"ship" has failed and that result is saved.*"charge", "ship", "refund".*charge that was refunded.*undone.*"force"/,
       ),
     });
     expect((await local.read())?.version).toBe(before?.version);

@@ -305,7 +305,10 @@ describe('the config', () => {
     await local.runUntilIdle();
 
     expect(local.queue(notes).deadLetters()).toMatchObject([
-      { code: 'not-in-uses', reason: 'queue "notes" may not use postgres. Add it to uses' },
+      {
+        code: 'not-in-uses',
+        reason: 'queue "notes" may not use postgres. Add it to the setting "uses"',
+      },
     ]);
     expect(await local.jobs.get(book, 'a')).toMatchObject({ failure: { code: 'not-in-uses' } });
   });

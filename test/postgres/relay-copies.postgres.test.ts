@@ -34,7 +34,7 @@ describe('a target of the outbox that may write to a table', () => {
       await expect(start(settings)).rejects.toMatchObject({
         code: 'config-invalid',
         message: expect.stringMatching(
-          /queue "notes" could write to table "wallets" twice.*an id that different messages share.*outbox-id/s,
+          /queue "notes" could write to table "wallets" twice.*an id that different messages share.*outbox-id.*readOnly/s,
         ),
       });
     },

@@ -265,7 +265,7 @@ describe('the results of handleBatch', () => {
     [[], 'one result per message (2), got 0'],
     [[undefined], 'one result per message (2), got 1'],
     [[undefined, undefined, new Error('no')], 'one result per message (2), got 3'],
-    [Array(2), 'an array with empty slots'],
+    [Array(2), 'a sparse array'],
     [[undefined, { kind: 'done' }], 'or an error, got another object'],
   ])('are refused if they are %j', async (results, text) => {
     await using local = await startOrders(async () => results as never, {}, 'lambda');

@@ -190,7 +190,9 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
     expect(local.videos.deadLetters()).toMatchObject([
       { body: '0', code: 'received-too-often', reason: expect.stringContaining('5 times') },
     ]);
-    expect(local.videos.deadLetters()[0]?.reason).toContain("Raise the queue's maxReceiveCount");
+    expect(local.videos.deadLetters()[0]?.reason).toContain(
+      'maxReceiveCount is below 1,000, raise it',
+    );
     expect(local.videos.deadLetters()[0]?.reason).toContain(
       "a later message of the same FIFO group, SQS can't deliver that message first",
     );

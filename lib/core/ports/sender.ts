@@ -83,7 +83,7 @@ export function findTimingProblem(
   type: TargetType,
 ): string | undefined {
   if (isEarly && type !== 'fifo')
-    return `the target "${target}" must be a FIFO queue or a FIFO topic, because lanekeeper may send this message twice`;
+    return `the target "${target}" must be a FIFO queue or a FIFO topic, because lanekeeper may send this message twice, and only FIFO queues and topics drop duplicates`;
   if (delay === undefined) return undefined;
   if (type !== 'standard-queue')
     return `the target "${target}" must be a standard queue, because this message has a delay`;

@@ -96,7 +96,9 @@ function findIndexProblems(table: TableShape, index: IndexDefinition): readonly 
 /** Checks the name of the table's time to live attribute. Pass `undefined` if time to live is turned off. */
 export function findTimeToLiveProblem(attribute: string | undefined): string | undefined {
   if (attribute === 'ttl') return undefined;
-  const setting = attribute ? `its time to live on "${attribute}"` : 'no time to live';
+  const setting = attribute
+    ? `a time to live that uses the attribute "${attribute}"`
+    : 'no time to live';
   return `has ${setting}, so expired rows stay`;
 }
 

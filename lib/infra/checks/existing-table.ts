@@ -69,6 +69,6 @@ function describeTableFix(problem: TableProblem): string {
   const { projects } = problem.index;
   const projection = projects.length === 0 ? 'KEYS_ONLY' : `INCLUDE of ${projects.join(', ')}`;
   return problem.code === 'index-missing'
-    ? `Add it with addGlobalSecondaryIndex and ${projection}, one index per deployment`
+    ? `Add it with addGlobalSecondaryIndex and ${projection}, and note that a deployment can add only one index`
     : `Remove it in one deployment, and add it with ${projection} in the next`;
 }

@@ -82,7 +82,7 @@ function listAccountRules(scope: Construct, topic: sns.ITopic): Rule[] {
   return [
     {
       holds: topic.node.root.node.findAll().some((node) => isPolicyOf(topic, node)),
-      message: `alarmTopic (${topic.node.path}) is in another account (${topic.env.account}) and has no policy that lets this account publish, so every alarm would be silent. Set enforceSSL: true on the topic. CDK then creates a topic policy, to which lanekeeper adds the permission for its alarms`,
+      message: `alarmTopic (${topic.node.path}) is in another account (${topic.env.account}) and has no policy that lets this account publish, so every alarm would be silent. lanekeeper can add that permission if CDK creates a policy for the topic. One way to get such a policy is to set enforceSSL: true on the topic`,
     },
   ];
 }

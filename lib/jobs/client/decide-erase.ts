@@ -57,7 +57,7 @@ export function decideErase(
 }
 
 const afterCancelling =
-  'Then wait for any consumer that cleans up after cancelled jobs, and erase the job';
+  'If one of your consumers reacts to cancellations, for example with a refund, let it finish before you erase the job';
 
 function requireErasable(job: JobRow): void {
   const { id, status, published, lastEvent } = job;

@@ -52,7 +52,7 @@ export function promote<Output>(
     );
   if (hasOtherFiles(answer, chosen))
     throw settingFailure(
-      'the callback of job.promote passed other files to job.complete. Pass all files to job.promote instead, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))',
+      'the callback of job.promote passed job.complete a file that job.promote did not get. Pass all files to job.promote, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))',
     );
   const promotion = createCompletion({ ...choice, output: answer.output, writes: answer.writes });
   // `answers` remembers what `job.complete` has returned, so that we can throw if the job's code forgets to return that
@@ -104,7 +104,7 @@ function copyFiles(call: string, files: unknown): object {
   const invalidName = names.find((name) => !/^[A-Za-z0-9][\w.-]{0,63}$/.test(name));
   if (invalidName !== undefined)
     throw refuse(
-      `names of up to 64 ASCII letters, digits, dots, dashes or underscores that begin with a letter or a digit, got ${JSON.stringify(invalidName.slice(0, 100))}. To name the download, use the first argument of job.writeFile`,
+      `names of up to 64 ASCII letters, digits, dots, dashes or underscores that begin with a letter or a digit, got ${JSON.stringify(invalidName.slice(0, 100))}. These names only identify the files. The name that users see in a download is the first argument of job.writeFile`,
     );
   return { ...files };
 }

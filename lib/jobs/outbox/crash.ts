@@ -69,7 +69,10 @@ function decideAfterCrash(job: RunningJob, now: Instant, random: Random): JobCha
   const crashes = job.crashes + 1;
   if (crashes < maxCrashes) {
     const retry = waitForRetry(job, addDuration(now, chooseDelay(job.crashes, random)));
-    const failure = transient('crashed', 'the worker crashed or timed out while running this job');
+    const failure = transient(
+      'crashed',
+      "the worker crashed or timed out while running this job. Look for the cause in the worker's log",
+    );
     return extendChange(retry, {
       set: recordFailure(job, 'retrying', createFailureText(failure), now),
     });

@@ -180,7 +180,7 @@ function findInvalidArgument(
   if (!/^[\w.-]{1,64}$/.test(name))
     return `the name of a replay must have 1 to 64 letters, digits, dots, dashes or underscores, got ${JSON.stringify(name)}`;
   if (consumers === undefined)
-    return `the option "as" ("${name}") makes consumers repeat events that they have already processed, so it needs the option "for". Set "for" to the consumers that should repeat them`;
+    return `the option "as" ("${name}") makes consumers repeat events that they have already processed. List the consumers that should repeat them in the option "for"`;
   return undefined;
 }
 

@@ -34,6 +34,6 @@ export function checkKnownName(parameter: string, name: string, names: readonly 
   if (names.includes(name)) return;
   throw fatal(
     'fault-invalid',
-    `a fault needs a known ${parameter}, got "${name}". Use one of: ${names.join(', ')}`,
+    `an injected fault needs a known ${parameter}, got "${name}". Use one of: ${names.join(', ')}`,
   );
 }

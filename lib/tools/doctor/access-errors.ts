@@ -27,7 +27,7 @@ export function explainAccessError(
 
   const text = formatSdkError(error);
   if (accessDenied.test(text)) {
-    const problem = `can't be checked (${getErrorName(error)}). Allow ${permission} for the user or role that runs this check. Your functions have their own permissions`;
+    const problem = `can't be checked (${getErrorName(error)}). Allow ${permission} for the user or role that runs this check. This doesn't affect your functions, which have their own permissions`;
     return resourceFailure(resource, 'access-denied', problem);
   }
   if (notFound.test(text)) {

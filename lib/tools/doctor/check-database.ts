@@ -75,7 +75,7 @@ function findWarnings(facts: DatabaseFacts): Problems {
       `has messages that are stuck behind a failed send (blocked groups, queues or topics: ${blocks}). ${showBacklog}`,
     'postgres-commit-asynchronous':
       synchronousCommit === 'off' &&
-      'has synchronous_commit = off, so a crash can undo a transaction whose message was already sent. Turn it on',
+      'has synchronous_commit = off, so a crash can undo a transaction whose message was already sent. Set synchronous_commit = on',
     'postgres-dead-rows':
       deadRows >= limits.deadRows &&
       `has about ${formatNumber(deadRows)} dead rows in its outbox, which slow down the relay. End long transactions, then run: vacuum lanekeeper.outbox`,

@@ -129,7 +129,7 @@ export async function checkTimerRule(
     client.send(new sdk.ListRuleNamesByTargetCommand({ TargetArn: timer.id })),
   );
   if (RuleNames.length === 0) {
-    const problem = `is started by no rule, ${consequence}. Create an EventBridge rule with the schedule rate(1 minute). Its targets are the function "timer" and, if a job has schedules, the function "schedules". Allow the rule to invoke each of them`;
+    const problem = `has no EventBridge rule that starts it, ${consequence}. Create an EventBridge rule with the schedule rate(1 minute). As the rule's targets, add the function "timer" and, if a job has schedules, the function "schedules". Allow the rule to invoke each of them`;
     return [createFinding(timer, 'rule-missing', problem)];
   }
   const findings: Finding[] = [];

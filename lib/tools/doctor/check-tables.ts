@@ -121,7 +121,7 @@ async function checkTimeToLive(context: DoctorContext, table: Resource): Promise
     'table-name': table.id,
     'time-to-live-specification': { Enabled: true, AttributeName: 'ttl' },
   });
-  const fix = isOn ? 'Disable that, wait an hour, and enable it on "ttl"' : 'Enable it';
+  const fix = isOn ? 'Disable the time to live, wait an hour, and enable it on "ttl"' : 'Enable it';
   const finding = createFinding(table, 'time-to-live-off', `${problem}. ${fix}`, 'warning');
   return [{ ...finding, repair: [call] }];
 }

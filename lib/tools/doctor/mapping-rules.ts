@@ -78,7 +78,7 @@ function findStreamMappingErrors(mapping: MappingSettings, streamArn?: string): 
     'mapping-filter':
       filters.length > 0 &&
       !filters.some(isRelayFilter) &&
-      `has the filter ${filters.join(' or ')}, which may hide work from the relay. Set it to ${JSON.stringify(relayStreamFilter)}`,
+      `has the filter ${filters.join(' or ')}, which may keep lanekeeper from noticing changes to jobs. Set it to ${JSON.stringify(relayStreamFilter)}`,
     'stream-changed':
       streamArn !== undefined &&
       mapping.EventSourceArn !== streamArn &&

@@ -99,6 +99,8 @@ describe('settings that widen a role', () => {
     expect(Math.max(...measure('AWS::IAM::Policy'))).toBeLessThan(10_240);
     expect(Math.max(...measure('AWS::IAM::ManagedPolicy'))).toBeLessThan(6_144);
     expect(measure('AWS::IAM::ManagedPolicy').length).toBeLessThanOrEqual(10);
-    expect(() => share(80)).toThrow(/80 jobs.*same sharedQueue, .* split those/);
+    expect(() => share(80)).toThrow(
+      /80 jobs.*put fewer jobs on one sharedQueue.* split that group or limit/,
+    );
   });
 });

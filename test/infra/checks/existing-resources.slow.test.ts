@@ -195,7 +195,7 @@ describe('existing resources of a Lanekeeper', () => {
       },
     ],
     [
-      'jobsTable has its time to live on "expiresAt", so expired rows stay',
+      'jobsTable has a time to live that uses the attribute "expiresAt", so expired rows stay',
       (stack) => ({ jobsTable: createTable(stack, { timeToLiveAttribute: 'expiresAt' }) }),
     ],
     [
@@ -353,7 +353,7 @@ describe('the queue of a handler', () => {
       (stack) => ({ queue: createQueue(stack, 'Queue'), maxReceiveCount: 5 }),
     ],
     [
-      'deadLetterQueue deletes dead letters after 345600 s, but must keep them as long as their queue keeps messages, which is 1209600 s. Raise its retentionPeriod to Duration.days(14)',
+      'deadLetterQueue deletes dead letters after 345600 s, but must keep them as long as the source queue keeps its messages, which is 1209600 s. Raise its retentionPeriod to Duration.days(14)',
       (stack) => ({ deadLetterQueue: new sqs.Queue(stack, 'Dead', { fifo: true }) }),
     ],
     [

@@ -238,7 +238,7 @@ describe('reindex after a restore', () => {
     expect(problems).toEqual([
       expect.stringContaining(`job#${c} is malformed`),
       expect.stringContaining(
-        `${a} and ${b} can run at the same time, although they are in the same group`,
+        `${a} and ${b} are in the same group, but nothing keeps them from running at the same time`,
       ),
     ]);
   });

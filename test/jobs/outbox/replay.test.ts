@@ -227,7 +227,7 @@ describe('a replay', () => {
       'a name without consumers',
       { group: 'G' },
       { as: 'a' },
-      /needs the option "for"\. Set "for" to the consumers/,
+      /already processed\. List the consumers that should repeat them in the option "for"/,
     ],
   ])('rejects %s', async (_, filter, settings, message) => {
     await expect(replayEvents(createTestBackend(), filter as never, settings)).rejects.toThrow(

@@ -64,7 +64,7 @@ describe('a message that updates a missing row', () => {
     expect(local.queue(payments).deadLetters()).toMatchObject([{ code: 'row-missing' }]);
     expect(local.telemetry('message-failed')[0]?.failure).toMatchObject({
       message: expect.stringMatching(
-        /table "orders".*product: .*Create the row first, and then retry$/,
+        /table "orders".*product: .*only late.*Otherwise create the row, and then retry$/,
       ),
       facts: { index: 0, table: 'orders' },
     });

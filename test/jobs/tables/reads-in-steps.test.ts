@@ -35,7 +35,7 @@ const put = (job: Ship, id = '0') =>
 
 describe('an unlisted attribute of a row that a step has read', () => {
   const message = expect.stringMatching(
-    /would erase "GSI1PK".*Use "update" and set only what changes\. Before you change the schema instead, read \S+#other-code-writes-the-same-rows/,
+    /would erase "GSI1PK".*Use "update" and set only what changes\. If you would rather add the attribute to the schema, first read \S+#other-code-writes-the-same-rows/,
   );
   const failOnce = (job: Ship) =>
     job.step('call', ({ generation }) => {

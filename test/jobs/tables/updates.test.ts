@@ -38,7 +38,7 @@ describe('an update of a missing row', () => {
     const { error } = await update('', zodRow({ n: z.int(), name: z.string() }), addFive);
 
     expect(error.message).toMatch(
-      /Create the row first.*"add" starts at 0, even if the schema has a default/,
+      /only late.*create the row.*"add" in an update starts at 0, even if the schema has a default/,
     );
   });
 

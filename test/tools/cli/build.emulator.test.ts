@@ -154,7 +154,7 @@ describe('lanekeeper build', () => {
       timeoutSeconds: 90,
     });
     expect(stderr).toBe(
-      'The build ignores these variables from .env: MEMORY, PASSWORD. If the config needs one, set it in your shell. If your own code loads .env, they still apply\n',
+      'The build ignores these variables from .env: MEMORY, PASSWORD. If the config needs one, set it in your shell. Your own code can still load .env itself\n',
     );
   });
 

@@ -251,7 +251,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const { code, stderr } = await lanekeeper('jobs', 'erase', id, '--reason', 'test', '--yes');
 
     expect(stderr).toBe(
-      `job-unfinished: job ${id} is queued, and only a finished job can be erased. Cancel it first. If you have a consumer that cleans up after cancelled jobs, let that consumer finish before you erase the job\n`,
+      `job-unfinished: job ${id} is queued, and only a finished job can be erased. Cancel it first. If one of your consumers reacts to cancellations, for example with a refund, let it finish before you erase the job\n`,
     );
     expect([code, (await readJobRow(backend, id))?.['status']]).toEqual([1, 'queued']);
   });

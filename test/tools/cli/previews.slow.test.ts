@@ -261,7 +261,7 @@ describe('the advice on a new key', () => {
     const [, page = '', anchor = ''] = /See (\S+)#([\w-]+)/.exec(advice) ?? [];
     const heading = new RegExp(`^#+ ${anchor.replaceAll('-', ' ')}$`, 'im');
     expect(advice).toContain(
-      'Before you submit one, wait for any consumer that cleans up after the cancelled job',
+      'Before you submit the new job, wait for any consumer that cleans up after the cancelled job',
     );
     expect(readFileSync(page, 'utf8')).toMatch(heading);
   });

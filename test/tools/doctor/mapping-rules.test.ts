@@ -121,7 +121,7 @@ describe('a mapping of a stream', () => {
       { FilterCriteria: { Filters: [{ Pattern: 'invalid' }] } },
       'error',
       'mapping-filter',
-      `has the filter invalid, which may hide work from the relay. Set it to ${relayFilter}`,
+      `has the filter invalid, which may keep lanekeeper from noticing changes to jobs. Set it to ${relayFilter}`,
     ],
   ])('is reported with a fix if it %s', (_, change, level, code, excerpt) => {
     expect(check({ ...streamMapping, ...change })).toMatchObject([

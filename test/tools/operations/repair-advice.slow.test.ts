@@ -44,7 +44,7 @@ describe('the advice to use a new key', () => {
     await expect(local.jobs.retry(payout, 'a', { from: 'pay' })).rejects.toMatchObject({
       code: 'step-missing',
       message: expect.stringMatching(
-        /Correct the name if it is mistyped\. If the step was never saved, .* unless that step took effect and was then undone\. Only then do you need a new key, which repeats every step, so first read \S+#replace-a-job/,
+        /Correct the name if it is mistyped\. If the step was never saved, .* if its request took effect and somebody has undone that, .* needs a new key, which repeats every step\. In that case, first read \S+#replace-a-job/,
       ),
     });
   });

@@ -125,7 +125,7 @@ function checkConsumers({ source, log }: Deployment, names: readonly string[]): 
   const listsUserConsumers = known.some((name) => name !== busConsumerName);
   if (listsUserConsumers) throw unknownNameError('consumer', unknown, known);
   log(
-    `the name "${unknown}" in --for can't be checked, because this deployment doesn't list its consumers. Check the spelling yourself, or the consumer that you mean will skip the replay`,
+    `the name "${unknown}" in --for can't be checked, because this deployment doesn't list its consumers. Check the spelling yourself, because a consumer whose name is misspelled will skip the replay`,
   );
 }
 

@@ -15,8 +15,8 @@ interface ListedDeadLetter {
 }
 
 /**
- * The redrive gets the filters as they were typed, so that it sends back what the operator has looked at. It doesn't get
- * `--limit`, because redriving only a part of a group can break the group's order.
+ * The redrive gets the filters as they were typed, so that it sends back what the operator has looked at. It doesn't
+ * get `--limit`, because redriving only a part of a group can break the group's order.
  */
 export function suggestRepair(
   source: Source,

@@ -126,7 +126,7 @@ async function requireSameKeys(
   if (formatKeys(Table) === formatKeys(wanted)) return;
   throw fatal(
     'table-keys-wrong',
-    `the table "${TableName}" has the keys ${formatKeys(Table)}, but the config has ${formatKeys(wanted)}. Delete it with its rows, and start again: aws dynamodb delete-table --table-name ${TableName} --region ${await client.config.region()} --endpoint-url ${endpoint}`,
+    `the table "${TableName}" has the keys ${formatKeys(Table)}, but the config has ${formatKeys(wanted)}. Delete the table and its rows from the emulator, and then start "lanekeeper dev" again: aws dynamodb delete-table --table-name ${TableName} --region ${await client.config.region()} --endpoint-url ${endpoint}`,
   );
 }
 

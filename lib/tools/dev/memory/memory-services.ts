@@ -148,7 +148,8 @@ export class MemoryServices implements Services, Disposable {
     const job = target.slice(prefix.length);
     const queue = this.#sqs.open(planQueue({ kind: 'job', name: job }));
     this.#sqs.sendTargets.set(target, queue);
-    const reason = 'is not in the config, so its jobs wait. Add it to "jobs"';
+    const reason =
+      'is not in the config, so the submitted jobs with that name have to wait. Add it to "jobs"';
     this.#emit({ kind: 'warning', name: job, reason });
   }
 
