@@ -81,7 +81,7 @@ function addFix({ code, text, needed }: QueueProblem, attributes: QueueAttribute
     code === 'queue-receive-count'
       ? redriveTo(findDeadLetterArn(attributes), needed)
       : { [queueAttributes[code]]: String(needed) };
-  return { code, text: `${text}. Change that setting`, fix };
+  return { code, text: `${text}. To fix it, run`, fix };
 }
 
 function redriveTo(

@@ -87,7 +87,7 @@ describe('the source queue of a function', () => {
       change: { VisibilityTimeout: '359' },
       code: 'queue-visibility-short',
       problem:
-        'has a visibility timeout of 359 s, but the timeout of its function calls for 360 s. Change that setting',
+        'has a visibility timeout of 359 s, but the timeout of its function calls for 360 s. To fix it, run',
       fix: { VisibilityTimeout: '360' },
     },
     {
