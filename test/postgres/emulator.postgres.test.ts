@@ -172,7 +172,7 @@ describe('lanekeeper dev', () => {
     await waitUntil(async () => (await count(shop.pool, 'lanekeeper.outbox')) === 1);
 
     await dev.waitForOutput(
-      /the message \S+ from the PostgreSQL outbox to jobs, so the later messages of its group have to wait: row-malformed/,
+      /the message \S+ from the PostgreSQL outbox to jobs, so later messages have to wait until it is sent or dropped: row-malformed/,
     );
     expect(await count(shop.pool, '"Invoice"')).toBe(1);
     expect((await read('postgres')).value).toMatchObject({

@@ -156,6 +156,6 @@ function checkDeadLetterRetention(
   needed: number,
 ): QueueProblem | undefined {
   if (retentionSeconds >= needed) return undefined;
-  const text = `deletes dead letters after ${retentionSeconds} s, but must keep them as long as the source queue keeps its messages, which is ${needed} s`;
+  const text = `deletes dead letters after ${retentionSeconds} s, but must keep them as long as the source queue should keep its messages, which is ${needed} s`;
   return { code: 'queue-retention-short', text, needed };
 }

@@ -52,7 +52,7 @@ export function promote<Output>(
     );
   if (hasOtherFiles(answer, chosen))
     throw settingFailure(
-      'the callback of job.promote passed job.complete a file that job.promote did not get. Pass all files to job.promote, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))',
+      'the callback of job.promote passed "file" or "files" to job.complete. Pass all files only to job.promote, as in job.promote({ page, thumbnail }, (keys) => job.complete({ output: keys }))',
     );
   const promotion = createCompletion({ ...choice, output: answer.output, writes: answer.writes });
   // `answers` remembers what `job.complete` has returned, so that we can throw if the job's code forgets to return that

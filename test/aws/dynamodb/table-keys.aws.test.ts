@@ -45,6 +45,6 @@ it("reuses an emulator's table only if it has the keys of the config", async () 
   await createBackend([orders], prefix);
 
   await expect(createBackend(['orders'], prefix)).rejects.toThrow(
-    'has the keys orderId (S), but the config has pk (S), sk (S). Delete it',
+    'has the keys orderId (S), but the config has pk (S), sk (S). Delete the table',
   );
 });

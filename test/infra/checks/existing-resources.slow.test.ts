@@ -353,7 +353,7 @@ describe('the queue of a handler', () => {
       (stack) => ({ queue: createQueue(stack, 'Queue'), maxReceiveCount: 5 }),
     ],
     [
-      'deadLetterQueue deletes dead letters after 345600 s, but must keep them as long as the source queue keeps its messages, which is 1209600 s. Raise its retentionPeriod to Duration.days(14)',
+      'deadLetterQueue deletes dead letters after 345600 s, but must keep them as long as the source queue should keep its messages, which is 1209600 s. Raise its retentionPeriod to Duration.days(14)',
       (stack) => ({ deadLetterQueue: new sqs.Queue(stack, 'Dead', { fifo: true }) }),
     ],
     [

@@ -71,7 +71,7 @@ describe('wrong usage', () => {
     ['jobs cancel a', /^usage-wrong: pass a KEY, or a filter/],
     [
       'jobs retry a --force',
-      /^usage-wrong: --force works only on a single job\. Add the job's key/,
+      /^usage-wrong: --force works only on a single job\. Pass the job's key/,
     ],
     ['jobs retry a --input 1', /^usage-wrong: --input works only on a single job/],
     ['jobs retry a b --error bad', /^usage-wrong: pass either a KEY or filters/],
