@@ -238,7 +238,7 @@ describe('a config that cannot be deployed', () => {
         "limit: { name: 'bank', concurrency: 1 }",
         "limit: { name: 'bank', concurrency: 2 }",
       ),
-      /the limit "bank" has .* in job "pay" in .*pay\.ts, but .* in job "bill" in .*bill\.ts/,
+      /job "pay" in .*pay\.ts and job "bill" in .*bill\.ts share the limit "bank", but the first has .*1.* and the second has .*2/,
     ],
     [
       'has one group with different values of onFailure',

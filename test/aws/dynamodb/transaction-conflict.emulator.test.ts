@@ -42,8 +42,8 @@ describe.concurrent('a write that DynamoDB turns away', () => {
   });
 
   it.for([
-    ['TransactWriteItems', 'conflict', 'write-conflict', /Spread/],
-    ['PutItem', 'conflict', 'write-conflict', /Spread/],
+    ['TransactWriteItems', 'conflict', 'write-conflict', /spread the writes/],
+    ['PutItem', 'conflict', 'write-conflict', /spread the writes/],
     ['TransactWriteItems', 'throttled', 'write-throttled', /capacity/],
   ] as const)('ends in a failure with advice: %s, %s', async (row, { expect }) => {
     const [operation, error, code, advice] = row;

@@ -70,7 +70,7 @@ describe('the output of "jobs show"', () => {
 
     const output = await show(source, id, true);
 
-    expect(output).toMatch(/payout.failed, published\n.*payout.failed, not published yet$/);
+    expect(output).toMatch(/payout.failed, published\n.*payout.failed, not published yet\n\n/);
     expect(output).toMatch(/\nretry reason +fixed\n/);
     expect(output).toMatch(new RegExp(` reserve .*"${secret}"\n`));
   });

@@ -156,7 +156,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     expect([request.code, force.code, force.stdout]).toEqual([
       0,
       0,
-      'count force: The job is cancelled.\n',
+      'count force: The job is cancelled. The job was running, so its code may still do more work, even beside the next job of the same group or limit.\n',
     ]);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'cancelled', generation: 2 });
   });

@@ -363,6 +363,6 @@ it('fails the invocation if wrap drops the response', async () => {
 
   await waitUntil(() => project.getEvents('invocation-failed').length > 0);
   expect(project.getEvents('invocation-failed')[0]?.reason).toContain(
-    'batchItemFailures, got undefined',
+    '{ batchItemFailures }, got undefined',
   );
 });
