@@ -10,6 +10,7 @@ import {
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import { createApi } from '../../../lib/tools/console/routes.ts';
+import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { createCli, parseJsonLines } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
@@ -94,6 +95,17 @@ describe('the body of a message that blocks its group', () => {
 
     expect(local.queue('results.fifo').deadLetters()).toHaveLength(1);
     expect(readRows()).not.toContain(secret);
+  });
+
+  it('is not announced as a dead letter while its queue is paused', async () => {
+    const { source, send, lanekeeper } = startLab();
+    await send('results');
+    await applyQueueAction(source, { kind: 'pause', queue: 'results' });
+
+    const { stdout } = await lanekeeper('groups show results ada');
+
+    expect(stdout).toContain('The queue results is paused');
+    expect(stdout).not.toContain('dead-letter queue');
   });
 
   it('is kept if the message crashes its process', async () => {

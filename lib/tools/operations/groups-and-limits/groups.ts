@@ -126,8 +126,10 @@ async function readMessageGroup(
   // For a message that an operator has skipped, `describeFailingMessage` normally ends by saying when the message will
   // become a dead letter. "Until then" refers to that moment.
   const outlook = message.isSkipped ? 'until then' : `until this message succeeds or ${end}`;
+  // SQS moves a message to the dead-letter queue only when it is received, which doesn't happen in a paused queue.
   const blockEnds =
     isBlocking &&
+    !isPaused &&
     !message.isSkipped &&
     " But a block doesn't last forever, because the message eventually moves to the dead-letter queue.";
   const cause: Cause = {
