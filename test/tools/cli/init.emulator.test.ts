@@ -37,6 +37,7 @@ describe('lanekeeper init', () => {
     expect([code, stderr]).toEqual([0, '']);
     expect(listFiles(join(folder, 'shop'))).toEqual([
       '.gitignore',
+      'AGENTS.md',
       'README.md',
       'cdk.json',
       'functions/middleware.ts',
