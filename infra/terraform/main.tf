@@ -1,6 +1,6 @@
 # Everything in the sample's lanekeeper.config.ts, and the function of its API.
 # Run `lanekeeper build` and then build.mjs before each plan.
-# lanekeeper's guide "Deploy with Terraform" explains this example.
+# The guide node_modules/lanekeeper/docs/guides/deploy-with-terraform.md explains this example.
 
 variable "name" {
   description = "Starts the name of every resource."

@@ -51,7 +51,8 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   readonly functionDefaults?: FunctionOptions;
   /**
    * An existing DynamoDB table in which to store the jobs. It needs the string keys `pk` and `sk`, a stream with new
-   * images, `ttl` as its time-to-live attribute, and the indexes that are listed in docs/reference/resources.md.
+   * images, `ttl` as its time-to-live attribute, and the indexes that are listed in
+   * `node_modules/lanekeeper/docs/reference/resources.md#the-jobs-table`.
    *
    * @default a new table
    */
@@ -97,7 +98,8 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    */
   readonly dashboard?: boolean;
   /**
-   * Settings for how the relay reads the jobs table's stream. See docs/reference/limits.md for when to change them.
+   * Settings for how the relay reads the jobs table's stream. To learn when to change them, see
+   * `node_modules/lanekeeper/docs/reference/limits.md#scale-the-relay-and-the-timer`.
    *
    * The relay is the built-in function that starts jobs and publishes their events.
    *

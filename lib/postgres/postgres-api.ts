@@ -156,7 +156,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * message then fails with `sql-error-ignored`.
    *
    * Await each statement before you start the next, because a parallel statement can still run after a rollback. See
-   * "You run statements in parallel" in the guide to PostgreSQL.
+   * `node_modules/lanekeeper/docs/guides/use-postgresql.md#you-run-statements-in-parallel`.
    *
    * @param consumer - the name under which the ids of processed messages are kept, for 36 days. Give each handler its
    * own name, and never change it, because the handler wouldn't recognize earlier messages under a new name.

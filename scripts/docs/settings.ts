@@ -68,5 +68,5 @@ function toCell(parts: ts.SymbolDisplayPart[] | undefined): string {
     .replaceAll(/\s+/g, ' ')
     .replaceAll('|', '\\|')
     .replaceAll(/\{@link (\S+?) ?\}/g, '`$1`')
-    .replaceAll(/docs\/(\S+\.md)/g, '[$1](../$1)');
+    .replaceAll(/`node_modules\/lanekeeper\/docs\/(\S+\.md)(#[\w-]+)?`/g, '[$1](../$1$2)');
 }

@@ -2,7 +2,7 @@ import type { JobRow } from '../row/job-row.ts';
 
 /** The section of the docs that gives the safe order in which to replace a job by one with a new key. */
 export const replacementGuide =
-  "docs/guides/repair-failed-jobs.md#replace-a-job in lanekeeper's repository";
+  'node_modules/lanekeeper/docs/guides/repair-failed-jobs.md#replace-a-job';
 
 /**
  * Says what to do before a job is submitted again under a new key. Every message that suggests a new key ends with

@@ -81,7 +81,7 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * The schema of a row, including its key attributes. You write rows of the schema's input type, and reads return its
    * output type. Use a `Set` for a DynamoDB set, and a `Uint8Array` for a binary value.
    *
-   * The guide "Use a DynamoDB table" explains each of these warnings with an example:
+   * The guide `node_modules/lanekeeper/docs/guides/use-a-table.md` explains each of these warnings with an example:
    *
    * - **Write only the fields that the schema lists.** The compiler misses an extra field that is nested or hidden by a
    *   type, and the field is then stored. Don't use `z.strictObject` to catch this. An `update` would still store the

@@ -65,7 +65,9 @@ Examples:
   lanekeeper status --stack shop
   lanekeeper jobs show invoice inv-7
   lanekeeper jobs retry invoice --error TypeError
-  lanekeeper groups skip payout seller-7`;
+  lanekeeper groups skip payout seller-7
+
+The docs of the installed version are in node_modules/lanekeeper/docs/index.md`;
 
 /** We import only the command that runs, so that `init`, for example, can start without loading the AWS SDK. */
 const loaders: Readonly<Record<string, () => Promise<Command>>> = {

@@ -33,7 +33,9 @@ export function formatHints(
 export function suggestRetry(job: JobSummary, offers: readonly Offer[], command: string): Hint {
   const acceptsPlainRetry = offers.some((offer) => offer.kind === 'retry' && !offer.force);
   if (!acceptsPlainRetry)
-    return { text: `A plain retry can't repair this job. See the guide "Repair failed jobs".` };
+    return {
+      text: "A plain retry can't repair this job. See node_modules/lanekeeper/docs/guides/repair-failed-jobs.md",
+    };
   if (job.reason === 'retry')
     return { text: "To start the job's next attempt without its delay:", command };
   // A plain retry acts without asking, so this is the last chance to warn the operator.

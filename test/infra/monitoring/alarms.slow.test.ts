@@ -106,7 +106,9 @@ describe.each([
     const runbook = readFileSync('docs/reference/alarms.md', 'utf8');
 
     for (const { AlarmName, AlarmDescription } of listAlarms(getStack().template)) {
-      const [, anchor] = AlarmDescription.split('docs/reference/alarms.md#');
+      const [, anchor] = AlarmDescription.split(
+        'node_modules/lanekeeper/docs/reference/alarms.md#',
+      );
       expect(runbook).toContain(`[\`${AlarmName.split('/').at(-1)}\`](#${anchor})`);
       expect(AlarmDescription.length).toBeLessThanOrEqual(1_024);
     }

@@ -168,7 +168,7 @@ describe('the hints for a failed job', () => {
 
     expect((await paste('lanekeeper jobs retry purchase a')).code).toBe(1);
     expect(commands.join()).not.toContain(' retry ');
-    expect(stdout).toContain('See the guide "Repair failed jobs".');
+    expect(stdout).toContain('node_modules/lanekeeper/docs/guides/repair-failed-jobs.md');
     expect(stdout).toContain(giveUp);
   });
 });

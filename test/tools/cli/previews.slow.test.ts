@@ -258,7 +258,8 @@ describe('the advice on a new key', () => {
 
     const [advice = ''] = await shop.run('jobs retry payroll may');
 
-    const [, page = '', anchor = ''] = /See (\S+)#([\w-]+)/.exec(advice) ?? [];
+    const [, page = '', anchor = ''] =
+      /See node_modules\/lanekeeper\/(\S+)#([\w-]+)/.exec(advice) ?? [];
     const heading = new RegExp(`^#+ ${anchor.replaceAll('-', ' ')}$`, 'im');
     expect(advice).toContain(
       'Before you submit the new job, wait for any consumer that cleans up after the cancelled job',

@@ -50,7 +50,8 @@ export const init = defineCommand({
 /** Git, editors and macOS create these in a folder that its user considers empty. */
 const toolFiles: readonly string[] = ['.git', '.idea', '.vscode', '.DS_Store'];
 
-const stepsForCdkProject = `To add lanekeeper to it, follow "Add it to your own project" in docs/get-started.md:
+/** The project may not have installed lanekeeper yet, so we name the page in the package that is running. */
+const stepsForCdkProject = `To add lanekeeper to it, take these steps from ${packageRoot}docs/get-started.md#add-it-to-your-own-project
   1. Install lanekeeper, zod and esbuild.
   2. List your queues and jobs in lanekeeper.config.ts.
   3. Add new Lanekeeper(this, 'Lanekeeper', { config: 'lanekeeper.config.ts' }) to your stack.`;
