@@ -181,7 +181,7 @@ describe('"React to a finished job"', () => {
   });
 });
 
-describe('"Projections"', () => {
+describe('"Build a projection and replay events"', () => {
   const settings = { jobs: [invoice] };
   const readCents = (local: LocalEnvironment) =>
     ['invoice#order-1', 'invoice#order-2', 'total'].map(

@@ -6,7 +6,7 @@ import { type Consumer, days, type Job } from '../../../lib/index.ts';
 import { applyEdit, type Edit, fakeServer, loadExample } from './examples.ts';
 import { type Shop, startShop } from './repairs.ts';
 
-const page = readFileSync('docs/guides/react-to-a-finished-job.md', 'utf8');
+const page = readFileSync('docs/guides/build-a-projection.md', 'utf8');
 const [replay = '', namedReplay = ''] = page.match(/outbox replay .*/g) ?? [];
 const { invoice } = loadExample<{ invoice: Job }>('invoice.ts');
 
