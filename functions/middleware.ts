@@ -26,9 +26,16 @@ export default function wrap(definition: Definition) {
   return addMiddleware(createHandler(definition, aws));
 }
 
+/**
+ * By default, this turns off middy's own timeout. lanekeeper's handlers already stop before the Lambda function times
+ * out, and `startLocal` would wait for middy's timer in real time when a test's code hangs.
+ */
 export function addMiddleware<Event, Response>(
   handler: Handler<Event, Response>,
+  { timeoutEarlyInMillis = 0 } = {},
 ): Handler<Event, Response> {
   // Events contain user data, so they aren't logged even if POWERTOOLS_LOGGER_LOG_EVENT is set.
-  return middy<Event, Response>(handler).use(injectLambdaContext(log, { logEvent: false }));
+  return middy<Event, Response>(handler, { timeoutEarlyInMillis }).use(
+    injectLambdaContext(log, { logEvent: false }),
+  );
 }

@@ -65,6 +65,8 @@ export const handler = addMiddleware(
       return respond(500, { code: 'internal-error', message });
     }
   },
+  // lanekeeper doesn't stop an HTTP handler before the function times out, so this one keeps middy's default timeout.
+  { timeoutEarlyInMillis: 5 },
 );
 
 async function submit(event: ApiEvent) {

@@ -79,7 +79,7 @@ function checkSameDefinition(given: Definition, passed: Definition): void {
   const names = expected.map(({ name }) => `"${name}"`).join(', ');
   throw fatal(
     'config-invalid',
-    `your "wrap" function must pass its own argument (${names}) to createHandler, but it passed something else. Write it as (definition) => middy(createHandler(definition))`,
+    `your "wrap" function must pass its own argument (${names}) to createHandler, but it passed something else. Write it as (definition) => middy(createHandler(definition), { timeoutEarlyInMillis: 0 })`,
   );
 }
 
@@ -106,7 +106,7 @@ export function requireBatchResponse(handler: ReturnType<Wrap>): Handler<SQSEven
 const wrapFailure = (problem: string): Failure =>
   fatal(
     'config-invalid',
-    `your "wrap" function ${problem}. Write it as (definition) => middy(createHandler(definition)). It can't be async, so move any asynchronous setup into middleware`,
+    `your "wrap" function ${problem}. Write it as (definition) => middy(createHandler(definition), { timeoutEarlyInMillis: 0 }). It can't be async, so move any asynchronous setup into middleware`,
   );
 
 /** Returns `undefined` unless {@link wrapLocally} is running. */

@@ -62,7 +62,7 @@ export async function loadWrap(
   if (typeof wrap === 'function') return wrap as Wrap;
   throw fatal(
     'config-invalid',
-    `${file} must have a function as its default export, for example: export default (definition) => middy(createHandler(definition))`,
+    `${file} must have a function as its default export, for example: export default (definition) => middy(createHandler(definition), { timeoutEarlyInMillis: 0 })`,
   );
 }
 
