@@ -10,13 +10,6 @@ import { buildReport } from './report.ts';
 import { saveResults } from './save.ts';
 import { runShipments } from './shipments.ts';
 
-const usage = `Usage: npm run --silent demo -- [--out DIR] [--input FILE] [--seed N] [--json] [--help]
-
-  --out DIR     save the exported files in DIR
-  --input FILE  also export your own .json, .ndjson, .jsonl or .csv file, which may be gzipped (.gz)
-  --seed N      seed the simulation; another seed gives another order of events (default: 1)
-  --json        print only the report, as JSON`;
-
 type Options = ReturnType<typeof parseOptions>;
 
 /** An error that is printed without a stack trace. */
@@ -32,13 +25,12 @@ try {
   await main(parseOptions());
 } catch (error) {
   if (error instanceof DemoError) console.error(error.message);
-  else if (isArgumentError(error)) console.error(`${error.message}\n\n${usage}`);
+  else if (isArgumentError(error)) console.error(`${error.message}\nSee npm run demo -- --help`);
   else throw error;
   process.exitCode = 2;
 }
 
 async function main(options: Options): Promise<void> {
-  if (options.help) return console.log(usage);
   if (!existsSync(vegaFolder)) throw new DemoError('The datasets are missing. Run "npm ci" first.');
 
   const terminal = { stream: process.stderr, env: process.env };
@@ -96,7 +88,6 @@ function parseOptions() {
       input: { type: 'string' },
       seed: { type: 'string', default: '1' },
       json: { type: 'boolean' },
-      help: { type: 'boolean' },
     },
   });
   const seed = Number(values.seed);

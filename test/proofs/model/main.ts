@@ -5,15 +5,9 @@ import { JobModel } from './job-model.ts';
 import { RowTable } from './row-table.ts';
 import { scopes, together } from './scopes.ts';
 
-const usage = `npm run test:suite -- model           visits every state of each model, which takes some minutes
-npm run test:suite -- model --guards  shows for each guard how an invariant is violated without it`;
+const { values } = parseArgs({ options: { guards: { type: 'boolean' } } });
 
-const { values } = parseArgs({
-  options: { guards: { type: 'boolean' }, help: { type: 'boolean' } },
-});
-
-if (values.help) console.log(usage);
-else if (values.guards) for (const entry of guardTable) printGuard(entry);
+if (values.guards) for (const entry of guardTable) printGuard(entry);
 else
   for (const [name, scope] of Object.entries({ ...scopes, together }))
     checkModel(name, new JobModel(scope, new RowTable()));

@@ -1,25 +1,9 @@
 import { parseArgs } from 'node:util';
 import { minSeedsForCoverage } from './coverage.ts';
 
-export const usage = `npm run simulate -- [flags]
-
-Runs jobs, queues and consumers together under random faults, and checks lanekeeper's guarantees at every step.
-Each seed runs twice, and both runs must be identical.
-
-  --seeds N      how many seeds to run (default ${minSeedsForCoverage}). With ${minSeedsForCoverage} or more, coverage is checked too
-  --first N      the first seed (default 1)
-  --threads N    how many threads to use, at most 64 (default 2)
-  --once         run each seed only once, which halves the time but does not check determinism
-  --bail         stop at the first violation
-  --seed N       run one seed. If it fails, shrink its plan and save it to reports/simulation
-  --plan FILE    do the same with a saved plan
-  --trace        with --seed or --plan: print every step
-  --help         show this text
-
-Exits with 1 after a violation or incomplete coverage, and with 2 after any other error, such as an invalid flag.`;
-
 export type Flags = ReturnType<typeof parseFlags>;
 
+/** The usage that describes these flags is in scripts/choices.ts. */
 export function parseFlags(args: readonly string[]) {
   const { values } = parseArgs({
     args: [...args],
@@ -32,7 +16,6 @@ export function parseFlags(args: readonly string[]) {
       seed: { type: 'string' },
       plan: { type: 'string' },
       trace: { type: 'boolean', default: false },
-      help: { type: 'boolean', default: false },
     },
   });
   if (values.trace && values.seed === undefined && values.plan === undefined)

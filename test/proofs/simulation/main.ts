@@ -13,7 +13,7 @@ import {
   formatCounts,
   minSeedsForCoverage,
 } from './coverage.ts';
-import { type Flags, parseFlags, usage } from './flags.ts';
+import { type Flags, parseFlags } from './flags.ts';
 import { type Report, runSeeds } from './run-seeds.ts';
 import { runPlanTwice } from './run-twice.ts';
 import type { Action } from './scenario/actions.ts';
@@ -25,11 +25,10 @@ const seedsPerProgressLine = 5_000;
 
 try {
   const flags = parseFlags(process.argv.slice(2));
-  if (flags.help) console.log(usage);
-  else process.exitCode = (await simulate(flags)) ? 0 : 1;
+  process.exitCode = (await simulate(flags)) ? 0 : 1;
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
-  console.error('See npm run simulate -- --help');
+  console.error('See npm run simulate -- faults --help');
   process.exitCode = 2;
 }
 
