@@ -94,6 +94,18 @@ describe('a handler that updates a wallet and submits an invoice', () => {
     expect(shop.readState()).toEqual({ ...oneSale, cents: 1000, events });
   });
 
+  it('saves nothing if the job exists with a different input', async () => {
+    fakeServer();
+    await using shop = await startShop();
+    const input = { customerId: 'ada', cents: 1 };
+    await shop.local.jobs.submit(shop.invoice, { key: sale.eventId, input });
+
+    await shop.sell();
+
+    expect(shop.readState()).toEqual({ ...oneSale, cents: undefined, deadLetters: 1 });
+    expect(JSON.stringify(shop.queue.deadLetters())).toContain('job-key-conflict');
+  });
+
   it('keeps the credit if the invoice fails', async () => {
     fakeServer(400);
     await using shop = await startShop();
