@@ -3,7 +3,7 @@
 import { cpSync, globSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { transformSync } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findBroken, findLinks, type Link } from '../docs/links.ts';
 import { pages } from '../docs/pages.ts';
 import { TempProject } from './temp-project.ts';
@@ -13,10 +13,9 @@ const project = new TempProject();
 afterAll(() => project[Symbol.dispose]());
 
 beforeAll(async () => {
-  await project.installTools('--legacy-peer-deps', inject('tarball'));
-  await project.run('lanekeeper', 'init', '--from', inject('tarball'));
-  await project.install();
+  await project.createStarter();
   await project.run('npm', 'run', 'synth');
+  await project.run('npx', '--no-install', 'lanekeeper', 'build');
 });
 
 describe('the installed package', () => {
@@ -105,10 +104,9 @@ describe('a page can be opened if it is named', () => {
 
 describe('a Lambda bundle', () => {
   it.each([
-    ['the CDK', 'npm run synth', 'cdk.out/asset.*'],
-    ['lanekeeper build', 'npx --no-install lanekeeper build', '.lanekeeper/build/*/'],
-  ])('from %s contains no page and no image', async (_, command, folders) => {
-    await project.shell(command);
+    ['the CDK', 'cdk.out/asset.*'],
+    ['lanekeeper build', '.lanekeeper/build/*/'],
+  ])('from %s contains no page and no image', (_, folders) => {
     const files = findFiles(`${folders}/**/*.*`);
     const [, , sentence = ''] = project.readFile(`${installed}/docs/index.md`).split('\n');
 

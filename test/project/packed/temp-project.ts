@@ -79,11 +79,16 @@ export class TempProject {
     await this.shell(`cd ../tools && npm install ${packages.join(' ')}`);
   }
 
-  /** Creates a project with `lanekeeper init`, and gives it the files of a guide instead of the starter's tests. */
-  async followGuide(page: string, ownFiles: Readonly<Record<string, string>>): Promise<void> {
+  /** Creates a project with `lanekeeper init` from the packed package, and installs its dependencies. */
+  async createStarter(): Promise<void> {
     await this.installTools('--legacy-peer-deps', inject('tarball'));
     await this.run('lanekeeper', 'init', '--from', inject('tarball'));
     await this.install();
+  }
+
+  /** Creates a project with `lanekeeper init`, and gives it the files of a guide instead of the starter's tests. */
+  async followGuide(page: string, ownFiles: Readonly<Record<string, string>>): Promise<void> {
+    await this.createStarter();
     await this.run('rm', '-r', 'test');
     for (const { name, code } of readPage(page).files) this.writeFile(name, code);
     for (const [name, code] of Object.entries(ownFiles)) this.writeFile(name, code);
