@@ -187,3 +187,20 @@ describe.each(['child', 'step beside the child'])('a parent whose %s has failed'
     expect(effects.map(toWords).join()).toMatch(/has started other jobs in the step "?salaries"?,/);
   });
 });
+
+it("warns that a parent's new input starts no new children, because an added customer would not be billed", async () => {
+  const { local, source, submit, settle } = startProject();
+  await submit('slow', 'work', { job: transfer, seller: 'bob' });
+  const parentId = await submit('a', 'delegate');
+  const plainId = await submit('b', 'fail', { seller: 'eve' });
+  await local.jobs.cancel(transfer, 'of-a');
+  await settle();
+  async function preview(id: typeof parentId, seller: string) {
+    const input = { seller, plan: 'succeed', iban: 'new' };
+    const { effects } = await previewJobAction(source, { kind: 'retry', job: { id }, input });
+    return effects.map(toWords).join();
+  }
+
+  expect(await preview(parentId, 'ada')).toContain('ignores any new or changed requests');
+  expect(await preview(plainId, 'eve')).toMatch(/^(?!.*changed requests).*the new input/);
+});
