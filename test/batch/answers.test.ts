@@ -71,7 +71,9 @@ describe('a handler', () => {
     { value: [{ itemIdentifier: 'A1' }], expectedText: 'is or contains a batch response' },
     {
       value: [[Promise.resolve()]],
-      expectedText: 'a promise, so its work may not have finished. Await every promise',
+      // After a failure, the other requests of a `Promise.all` could overwrite the work of a later message.
+      expectedText:
+        'a promise, so its work may not have finished. Await each promise before you create the next',
     },
     { value: async () => {}, expectedText: 'a function' },
     { value: [async () => {}], expectedText: 'is or contains a function' },

@@ -88,13 +88,16 @@ describe('what only defineQueue has', () => {
     { runOn: 'container' },
   ])('is refused by fifoHandler, with the way out: %j', (setting) => {
     expect(() => fifoHandler({ ...validSettings, ...setting })).toThrow(
-      new RegExp(`doesn't support the setting "${Object.keys(setting)}"\\. .* use defineQueue`),
+      // Replacing the construct immediately would lose the waiting messages.
+      new RegExp(
+        `doesn't support the setting "${Object.keys(setting)}"\\. .* use defineQueue.* QueueFunction deletes the queue.* empty`,
+      ),
     );
   });
 
   it('is refused by fifoHandler, with the way out: a backend', () => {
     expect(() => Reflect.apply(fifoHandler, undefined, [validSettings, {}])).toThrow(
-      /^fifoHandler takes only one argument\. .* use defineQueue/,
+      /^fifoHandler takes only one argument\. .* use defineQueue.* QueueFunction deletes the queue.* empty/,
     );
   });
 });

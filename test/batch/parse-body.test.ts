@@ -213,6 +213,28 @@ describe('a body', () => {
   });
 });
 
+describe("an envelope that doesn't match the schema", () => {
+  const schema = z.object({ id: z.string() });
+  const event = JSON.stringify({ 'detail-type': 'paid', detail: { id: 'a' } });
+  const notify = (Message: string) => JSON.stringify({ TopicArn: 'arn:topic', Message });
+
+  it.each([
+    ['sns', notify('{"id":"a"}')],
+    ['event-bridge', event],
+  ] as const)('fails with the advice to unwrap %s, which then works', async (unwrap, text) => {
+    expect((await deliver({ schema }, text)).failure?.message).toContain(
+      `set "unwrap" to '${unwrap}'`,
+    );
+    expect((await deliver({ schema, unwrap }, text)).bodies).toEqual([{ id: 'a' }]);
+  });
+
+  it('fails without that advice inside another envelope, because "unwrap" is already set', async () => {
+    const { failure } = await deliver({ schema, unwrap: 'sns' }, notify(event));
+
+    expect(failure?.message).toMatch(/does not match the schema(?!.*unwrap)/);
+  });
+});
+
 describe('a byte order mark', () => {
   const mark = '\uFEFF';
   const schema = z.unknown();
@@ -283,7 +305,8 @@ describe('an integer that is too long for JavaScript', () => {
 
     expect(long.failure).toMatchObject({
       code: 'body-invalid',
-      message: expect.stringMatching(/: ids\.1: .*beyond 2\^53.*z\.coerce\.string/),
+      // `z.coerce.string()` would turn every null into the same id, so those messages would count as duplicates.
+      message: expect.stringMatching(/: ids\.1: .*beyond 2\^53.*a number or a string, as z\.union/),
     });
     expect(other.failure?.message).toMatch(/: ids\.0: .*received string$/);
   });

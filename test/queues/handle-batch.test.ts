@@ -280,6 +280,28 @@ describe('the results of handleBatch', () => {
     expect(local.telemetry('batch-split')[0]?.failure.message).toContain('an array of promises');
   });
 
+  it.each([
+    ['too few', [undefined], /got 1/],
+    ['sparse', Array(2), /sparse/],
+    [
+      'promises',
+      [Promise.resolve(), Promise.resolve()],
+      /Await each message's work before you start the next/,
+    ],
+  ])(
+    'get advice that neither reorders nor loses messages if they are %s',
+    async (_, results, text) => {
+      await using local = await startOrders(async () => results as never, {}, 'lambda');
+      await local.run('A1', 'A2');
+      const message = local.telemetry('batch-split')[0]?.failure.message;
+
+      expect(message).toMatch(text);
+      expect(message).toMatch(
+        /stop at the first failure.* didn't run, list a new Error, and not the one that you caught/,
+      );
+    },
+  );
+
   it('can have an error from another realm', async () => {
     await using local = await startOrders(
       async () => [runInNewContext('new Error()')],

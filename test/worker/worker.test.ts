@@ -115,7 +115,9 @@ describe('a message that fails', () => {
     await test.advance(1);
 
     expect(test.visibleAt()).toEqual({ A1: 30 });
-    expect(test.events).toMatchObject([{ failure: { code: 'handler-not-async' } }]);
+    // If the handler were only made async, its message would be deleted before its work had finished.
+    const message = expect.stringMatching(/no promise\. Wrap it in util\.promisify$/);
+    expect(test.events).toMatchObject([{ failure: { code: 'handler-not-async', message } }]);
   });
 
   it('keeps its delay although an extension was under way', async () => {

@@ -86,12 +86,12 @@ describe('the bundle', () => {
     expect(imports).toEqual([]);
   });
 
-  // The limits leave about 10% of room, for more words in errors. The lists above catch code that doesn't belong.
+  // The limits leave a little room for more words in errors. The lists above catch code that doesn't belong.
   it.each([
-    ['without a backoff', 54, exportFifoHandler, []],
+    ['without a backoff', 55, exportFifoHandler, []],
     [
       'with a backoff',
-      57,
+      58,
       exportFifoHandler + exportBackoff,
       ['dynamic-import @aws-sdk/client-sqs'],
     ],

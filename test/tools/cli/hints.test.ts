@@ -47,7 +47,7 @@ describe('an operator who runs only the printed commands', () => {
     const { stderr } = await follow(onCall, 'dead-letters list', 'dead-letters list');
     await follow(onCall, 'dead-letters list', 'dead-letters list', 'dead-letters purge');
 
-    expect(unwrap(stderr)).toContain('a redrive helps only after the schema has changed');
+    expect(unwrap(stderr)).toMatch(/a redrive helps only after you have deployed code .* "unwrap"/);
     expect(world.done).toEqual(['second']);
     expect((await follow(onCall)).code).toBe(0);
   });

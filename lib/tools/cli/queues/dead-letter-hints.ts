@@ -46,7 +46,7 @@ function warnOfInvalidBodies(letters: readonly ListedDeadLetter[]): string {
     error === 'skipped' ? /Its error: ([\w-]+)/.exec(message)?.[1] : error,
   );
   if (errors.includes('body-invalid'))
-    return "If a body didn't match the schema, a redrive helps only after the schema has changed. ";
+    return `If a body didn't match the schema, a redrive helps only after you have deployed code that accepts it, for example with "unwrap" or another schema. `;
   const parseErrors = ['body-not-json', 'body-not-wrapped', 'body-unreadable'];
   if (parseErrors.some((code) => errors.includes(code)))
     return "If a body couldn't be parsed, a redrive helps only after you have deployed code that accepts it. ";
