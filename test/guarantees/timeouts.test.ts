@@ -87,7 +87,12 @@ describe.each(['message', 'job'])('a %s', (kind) => {
     ],
   ])('that is too slow and %s', (_, work) => {
     it('runs once with maxAttempts 1, and is told the ways out', async () => {
-      const message = expect.stringMatching(/timeout.*steps.*remaining\(\).*retryLater/);
+      // After `retryLater`, a handler would repeat its work. In jobs without a group, its work would lose its order.
+      const message = expect.stringMatching(
+        kind === 'job'
+          ? /timeout.*steps.*remaining\(\).*retryLater/
+          : /^(?!.*retryLater).*timeout.*steps.* give the job a "group".* 'block'/,
+      );
 
       expect(await runUntilGivenUp(work, { maxAttempts: 1 })).toMatchObject({
         runs: 1,

@@ -42,7 +42,8 @@ describe('recursive loop detection', () => {
       runs: 16,
       waiting: [
         expect.stringMatching(
-          /^queue ping.fifo still has a message .* recursive loop.* retryLater/,
+          // Jobs with one key would run only once, and jobs without a group would run in any order.
+          /^queue ping.fifo still has a message .* recursive loop.* job key .* give the job a "group".* 'block'/,
         ),
       ],
     });

@@ -7,6 +7,7 @@
  */
 
 import type { SQSEvent } from 'aws-lambda';
+import { jobOrderAdvice } from '../../core/advice.ts';
 import { isUntraced, type Sender } from '../../core/ports/sender.ts';
 import type { MemoryQueue } from '../sqs/fifo-queue.ts';
 import type { Lineage } from '../sqs/queue-messages.ts';
@@ -15,7 +16,7 @@ import type { CreateHandler } from './lambda-function.ts';
 /** From the Lambda developer guide, "Use Lambda recursive loop detection to prevent infinite loops". */
 const maxInvocationsPerChain = 16;
 
-export const recursiveLoopAdvice = `Lambda stopped this message as a recursive loop, because the chain of messages that led to it has invoked the same function ${maxInvocationsPerChain} times. Instead of sending a new message, return retryLater or submit a job`;
+export const recursiveLoopAdvice = `Lambda stopped this message as a recursive loop, because the chain of messages that led to it has invoked the same function ${maxInvocationsPerChain} times. Instead of sending a new message, submit a job, with a job key that identifies this one piece of work. ${jobOrderAdvice}`;
 
 /** Wraps a queue's handler, so that it passes its chain on to the messages that it sends, and throws in a loop. */
 export function detectRecursiveLoops(

@@ -113,7 +113,8 @@ it.each([
   ],
   [
     [defineQueue({ name: 'mails', schema: z.null(), handle: async () => {} })],
-    `uses[0] of job "ship" is queue "mails", but the setting "uses" can't list a queue`,
+    // Jobs with one key would run only once, and jobs without a group would run in any order.
+    /uses\[0] of job "ship" is queue "mails", but the setting "uses" can't list a queue.* job key .* give the job a "group".* 'block'/,
   ],
 ])('refuses a wrong uses (%#)', (uses, message) => {
   const settings = { name: 'ship', input: z.null(), uses: uses as never, run: async () => {} };

@@ -111,7 +111,12 @@ describe.each([
 
 describe('a setting just beyond its limit', () => {
   it.each([
-    ['queue', 'retry: { maxAttempts: 1000 }', 'move the work into a job'],
+    // Without a group, the jobs would run in any order.
+    [
+      'queue',
+      'retry: { maxAttempts: 1000 }',
+      `this setting into a job.* give the job a "group".* 'block'`,
+    ],
     [
       'consumer',
       'retry: { maxUnavailable: hours(38) }',
