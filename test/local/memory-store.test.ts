@@ -89,6 +89,18 @@ describe('a store in memory', () => {
     expect(store.rawRows('own')).toEqual([{ pk: 'a', sk: 'b', text: 'x', none: null }]);
   });
 
+  it('does not offer "set" for a stored string, because that would replace a balance by the added amount', async () => {
+    const store = new MemoryStore({ own: {} });
+    await store.commit([put({ cents: '100' })]);
+    const key = { pk: 'a', sk: 'b' };
+
+    const commit = store.commit([
+      { kind: 'update', table: 'own', key, when: [], add: { cents: 5 } },
+    ]);
+
+    await expect(commit).rejects.toThrow(/Correct the stored value first$/);
+  });
+
   it('reports a failed condition before an invalid update', async () => {
     const store = new MemoryStore({ own: {} });
     await store.commit([put({ text: 'x' })]);

@@ -57,11 +57,15 @@ type Update = StoreWrite & { readonly kind: 'update' };
 
 function checkUpdateTypes(update: Update, invalid: CreateFailure): void {
   const { set = {}, add = {}, remove = [], append = {} } = update;
-  if (!isRecord(set)) throw invalid('needs an object in "set"');
-  if (!isRecord(add) || !Object.values(add).every(isNumeric))
-    throw invalid('needs a number in each field of "add"');
-  if (!isRecord(append) || !Object.values(append).every(Array.isArray))
-    throw invalid('needs an array in each field of "append"');
+  const [invalidPart] =
+    Object.entries({ set, add, append }).find(([, part]) => !isRecord(part)) ?? [];
+  if (invalidPart) throw invalid(`needs an object in "${invalidPart}"`);
+  for (const [field, value] of Object.entries(add))
+    if (!isNumeric(value))
+      throw invalid(`needs a number in the field "${field}" of "add", got ${getType(value)}`);
+  for (const [field, value] of Object.entries(append))
+    if (!Array.isArray(value))
+      throw invalid(`needs an array in the field "${field}" of "append", got ${getType(value)}`);
   if (!Array.isArray(remove) || !remove.every(isFieldName))
     throw invalid('needs an array of field names in "remove"');
 }
@@ -76,6 +80,8 @@ function countConditions(conditions: readonly StoreCondition[]): number {
 
 const isRecord = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && !Array.isArray(value) && !isSet(value);
+
+const getType = (value: unknown): string => (value === null ? 'null' : typeof value);
 
 const isFieldName = (name: unknown): boolean => typeof name === 'string' && name !== '';
 

@@ -133,7 +133,8 @@ export const formatWithoutSets: ValueFormat & Required<Pick<ValueFormat, 'judgeN
 };
 
 function judgeSet(members: readonly unknown[]): true | string {
-  if (members.length === 0) return 'is an empty set, which DynamoDB refuses. Leave it out';
+  if (members.length === 0)
+    return 'is an empty set, which DynamoDB refuses. To clear a top-level field in an update, list it in "remove" instead. In a put or a nested object, leave the set out. In both cases, the schema must make the set optional';
   const isText = (member: unknown) => typeof member === 'string';
   const isValid =
     [isText, isNumeric, isBytes].some((hasType) => members.every(hasType)) &&

@@ -81,7 +81,7 @@ function wrongTypeFailure(field: string, expected: string, value: unknown): Fail
   const type = value === null ? 'null' : typeof value;
   return fatal(
     'write-invalid',
-    `this update needs ${expected} in the field "${field}", but the table holds a value of type ${type} there. Correct the stored value first, or replace it with "set"`,
+    `this update needs ${expected} in the field "${field}", but the table holds a value of type ${type} there. Correct the stored value first`,
   );
 }
 

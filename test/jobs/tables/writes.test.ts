@@ -33,7 +33,15 @@ describe('a list of writes', () => {
     ],
     [[{ ...update, sett: {} }], 'has the unknown setting "sett"'],
     [[{ ...update, set: { note: new Date() } }], 'set.note'],
-    [[{ ...update, add: { balance: undefined } }], 'needs a number in each field of "add"'],
+    [
+      [{ ...update, add: { balance: undefined } }],
+      'needs a number in the field "balance" of "add", got undefined',
+    ],
+    // An update that only leaves the set out would keep a role that was revoked.
+    [
+      [{ ...update, set: { roles: new Set() } }],
+      'To clear a top-level field in an update, list it in "remove"',
+    ],
     [[{ ...update, set: ada }], 'can\'t change the key field "id"'],
     [
       [{ ...update, key: { ...ada, balance: 1 } }],

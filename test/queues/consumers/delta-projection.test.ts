@@ -246,11 +246,19 @@ describe('a delta projection', () => {
   });
 
   it.each([
-    ['a key without its sort key', { kind: 'add', key: { pk: 'sum' }, add: { n: 1 } }],
-    ['nothing to add', { kind: 'add', key: { pk: 'sum', sk: 'row' }, add: {} }],
-    ['no number', { kind: 'add', key: { pk: 'sum', sk: 'row' }, add: { n: Number.NaN } }],
-    ['another kind', { kind: 'put', key: { pk: 'sum', sk: 'row' }, fields: {} }],
-  ])('rejects a change with %s, and does not move its cursor', async (_, change) => {
+    ['a key without its sort key', { kind: 'add', key: { pk: 'sum' }, add: { n: 1 } }, 'key'],
+    [
+      'nothing to add',
+      { kind: 'add', key: { pk: 'sum', sk: 'row' }, add: {} },
+      'at least one amount',
+    ],
+    [
+      'no number',
+      { kind: 'add', key: { pk: 'sum', sk: 'row' }, add: { n: Number.NaN } },
+      'in the field "n"',
+    ],
+    ['another kind', { kind: 'put', key: { pk: 'sum', sk: 'row' }, fields: {} }, 'kind'],
+  ])('rejects a change with %s, and does not move its cursor', async (_, change, text) => {
     const backend = createTestBackend();
     const projection = deltaProjection({
       events: copyJob,
@@ -267,6 +275,9 @@ describe('a delta projection', () => {
     await deliverEvents(backend, handler, [first]);
 
     expect(getDeadLetterCodes(backend)).toEqual(['projection-change-invalid']);
+    expect(JSON.parse(String(backend.sent[0]?.entry.attributes?.['lanekeeper'])).reason).toContain(
+      text,
+    );
     expect(backend.store.rawRows('own')).toEqual([]);
   });
 });

@@ -147,8 +147,9 @@ export function limitsContract(
       ['set.counts[""] is a field whose name is an empty string', { set: { counts: { '': 1 } } }],
       ['set.text has half of a character', { set: { text: '😀'.slice(0, 1) } }],
       ['add.n is NaN', { add: { n: Number.NaN } }],
-      ['needs a number in each field of "add"', { add: { n: '1' } }],
-      ['needs an array in each field of "append"', { append: { list: 'a' } }],
+      ['needs a number in the field "n" of "add", got string', { add: { n: '1' } }],
+      ['needs an array in the field "list" of "append", got string', { append: { list: 'a' } }],
+      ['needs an object in "add"', { add: 1 }],
       ['needs an array of field names in "remove"', { remove: 'a' }],
       ['at most 100 conditions', { when: Array(101).fill(present) }],
     ])('rejects a write before it checks its conditions: %s', async (reason, change) => {
