@@ -69,6 +69,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   readonly bucket?: s3.IBucket | s3.Bucket;
   /**
    * An existing SNS FIFO topic for the jobs' events. Your consumers receive every message that is published to it.
+   * In a deployed stack, setting this prop deletes the construct's own topic with its subscriptions.
    *
    * @default a new topic
    */

@@ -4,6 +4,7 @@
  */
 
 import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { renameAdvice } from '../core/advice.ts';
 import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
 import {
@@ -76,7 +77,7 @@ function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
 function checkUniqueNames(names: readonly string[]): void {
   const duplicate = names.find((name, index) => names.indexOf(name) < index);
   if (duplicate !== undefined)
-    throw fatal('queue-name-twice', `two queues are named "${duplicate}": rename one of them`);
+    throw fatal('queue-name-twice', `two queues are named "${duplicate}". ${renameAdvice}`);
 }
 
 /**

@@ -287,7 +287,8 @@ describe('a config that cannot be deployed', () => {
         'refund.ts': `${imports} export const refund = ${formatJob('pay')};`,
         ...configFile(['refund', 'bill']),
       },
-      /the config lists job "pay" in .*refund\.ts, and .*bill\.ts uses job "pay" in .*pay\.ts.* Rename/,
+      // The unfinished jobs of a renamed job would never run.
+      /the config lists job "pay" in .*refund\.ts, and .*bill\.ts uses job "pay" in .*pay\.ts.* Rename the one that isn't deployed yet/,
     ],
     ...['group: String', 'limit: { concurrency: 1 }'].map((line): [string, Files, RegExp] => [
       `uses a declaration that lacks the job's ${line}`,

@@ -49,11 +49,14 @@ it('a second postgres in uses is refused, also behind that of the config', () =>
 });
 
 describe('a config is refused', () => {
+  // Renaming the deployed one would delete its queue with the messages in it.
+  const rename = "Rename the one that isn't deployed yet";
+
   it.each<[string, Config, string]>([
     [
       'two jobs with one name',
       { jobs: [payout, job('payout')] },
-      'job "payout" and job "payout" have the same name. Rename one of them',
+      `job "payout" and job "payout" have the same name. ${rename}`,
     ],
     [
       'a job and a queue with one name',
@@ -64,17 +67,17 @@ describe('a config is refused', () => {
     [
       'a queue with the name of a shared queue',
       { jobs: [job('a', { sharedQueue: 'small' })], queues: [queue('small')] },
-      'queue "small" has the name of a sharedQueue',
+      `queue "small" has the name of a sharedQueue. ${rename}`,
     ],
     [
       'a queue with the name of a job’s queue',
       { jobs: [payout], queues: [queue('job-payout')] },
-      'queue "job-payout" has the same name as the SQS queue that lanekeeper creates for job "payout"',
+      `queue "job-payout" has the same name as the SQS queue that lanekeeper creates for job "payout". ${rename}`,
     ],
     [
       'two names that differ only in case',
       { jobs: [payout], queues: [queue('Payout')] },
-      'the names "payout" and "Payout" differ only in case',
+      `the names "payout" and "Payout" differ only in case, so their functions would share a file on macOS and Windows. ${rename}`,
     ],
     [
       'the name of the consumer for EventBridge',

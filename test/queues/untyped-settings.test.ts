@@ -56,6 +56,10 @@ describe('a mistake that types would have caught', () => {
       handlers: { 'orders.fifo': createHandler() },
     });
 
-    await expect(starting).rejects.toMatchObject({ code: 'queue-name-twice' });
+    await expect(starting).rejects.toMatchObject({
+      code: 'queue-name-twice',
+      // Renaming the deployed queue would delete its messages.
+      message: expect.stringContaining("Rename the one that isn't deployed yet"),
+    });
   });
 });

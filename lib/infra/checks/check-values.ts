@@ -76,7 +76,8 @@ export function checkFifoProps({
 }: Partial<QueueFunctionProps>): void {
   if (typeof fifo !== 'boolean')
     throw settingFailure(`fifo must be true or false, got ${JSON.stringify(fifo)}`);
-  const message = 'contentBasedDeduplication needs a FIFO queue. Remove it, or remove fifo: false';
+  const message =
+    'contentBasedDeduplication needs a FIFO queue. Remove contentBasedDeduplication. If the queue is already deployed as a FIFO queue, remove fifo: false instead, because changing fifo deletes its messages';
   if (contentBasedDeduplication && !fifo) throw fatal('settings-conflict', message);
 }
 

@@ -18,6 +18,7 @@ import {
   Token,
 } from 'aws-cdk-lib';
 import type { Construct, IConstruct } from 'constructs';
+import { newTopicWarning } from '../../core/advice.ts';
 import { findLostPrefixes } from '../../core/resources/lifecycle-rules.ts';
 import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
 import type { Plan } from '../../plan/plan.ts';
@@ -161,7 +162,7 @@ function listPolicyRules(lanekeeper: Construct, props: LanekeeperProps, plan: Pl
       // another stack, that stack then depends on ours, while ours depends on it for the queue. An imported queue can't
       // cause such a cycle, because CDK ignores statements for it.
       holds: topic !== undefined || isImported(queue) || isInStack(queue),
-      message: `the queue ${queue.node.path} is in another stack, so subscribing it to the SNS topic that Lanekeeper creates would make the two stacks depend on each other. Create a FIFO topic in the queue's stack, and pass it to Lanekeeper as the prop "topic"`,
+      message: `the queue ${queue.node.path} is in another stack, so subscribing it to the SNS topic that Lanekeeper creates would make the two stacks depend on each other. Create a FIFO topic in the queue's stack, and pass it to Lanekeeper as the prop "topic". ${newTopicWarning}`,
     })),
   ];
 }

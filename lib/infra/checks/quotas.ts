@@ -59,9 +59,11 @@ function addTemplateCheck(stack: Stack): void {
   });
 }
 
+const splitAdvice =
+  "Give small jobs a sharedQueue, or move resources that hold no data to another stack, such as your own alarms. A move replaces the resource, so don't move a queue, a table, a bucket, a topic, a subscription or a KMS key";
+
 function checkTemplate(file: Buffer, stackPath: string): void {
   const template = JSON.parse(file.toString());
-  const splitAdvice = 'Give small jobs a sharedQueue, or move resources to another stack';
   const fitsUnindented = countBytes(JSON.stringify(template)) <= maxTemplateBytes;
   const advice = fitsUnindented
     ? 'Give the Stack the prop suppressTemplateIndentation: true'
@@ -133,7 +135,7 @@ function checkResourceCount(stack: Stack): string[] {
   const { length } = listStackResources(stack);
   if (length <= maxResources) return [];
   return [
-    `the stack has ${length} resources, but CloudFormation allows ${maxResources}. Give small jobs a sharedQueue, or move your other resources to another stack`,
+    `the stack has ${length} resources, but CloudFormation allows ${maxResources}. ${splitAdvice}`,
   ];
 }
 

@@ -4,6 +4,7 @@
 
 import { Annotations, aws_kms as kms, Names, Stack, aws_sns as sns } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { newTopicWarning } from '../../core/advice.ts';
 import type { Project } from '../../plan/config/project.ts';
 import { admitService } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
@@ -68,6 +69,6 @@ export function warnOfUnknownJobs(scope: Construct, { workers, jobs }: Project):
     for (const job of awaitedJobs.filter((awaited) => !jobs.some((own) => own.name === awaited)))
       Annotations.of(scope).addWarningV2(
         'lanekeeper:unknownJob',
-        `consumer "${name}" would get no events from job "${job}", because that job is not in the config. If another stack runs the job, let both stacks share one SNS topic through the prop "topic", and acknowledge this warning if it remains. If no stack runs the job, add it to the config`,
+        `consumer "${name}" would get no events from job "${job}", because that job is not in the config. If another stack runs the job, pass that stack's SNS topic as the prop "topic", and acknowledge this warning if it remains. ${newTopicWarning}. If no stack runs the job, add it to the config`,
       );
 }

@@ -82,14 +82,16 @@ function listQueueRules(
     setting === 'queue'
       ? findQueueProblems(readQueueShape(queue), reader)
       : findDeadLetterProblems(readQueueShape(queue), readQueueShape(owner.queue), reader);
+  const fifoWarning =
+    'Replacing a deployed queue or changing its type deletes its messages, so first stop its senders and wait until it is empty. Then point them at the new queue';
   return [
     {
       holds: !fifo || mayBeFifo(queue, queue.queueName),
-      message: `${setting} (${queue.node.path}) is a standard queue, which doesn't keep messages in order. Pass a FIFO queue. If you use a QueueFunction and don't need the order, set fifo: false instead`,
+      message: `${setting} (${queue.node.path}) is a standard queue, which doesn't keep messages in order. If your senders already use a standard queue and you don't need the order, set fifo: false in QueueFunction or defineQueue. Otherwise pass a new FIFO queue. ${fifoWarning}`,
     },
     {
       holds: fifo || !queue.fifo,
-      message: `${setting} (${queue.node.path}) is a FIFO queue, but you have set fifo: false. Remove that setting, or pass a standard queue`,
+      message: `${setting} (${queue.node.path}) is a FIFO queue, but you have set fifo: false. If your senders already use a FIFO queue, remove that setting. Otherwise pass a new standard queue. ${fifoWarning}`,
     },
     ...problems.map(({ code, text, needed }) => ({
       holds: false,

@@ -116,19 +116,21 @@ function listFifoRules(queue: sqs.IQueue): Rule[] {
   const resource = queue.node.defaultChild;
   const needsDeduplicationId =
     resource instanceof sqs.CfnQueue && !resource.contentBasedDeduplication;
+  const standardQueueAdvice =
+    'Use a queue with fifo: false, which keeps no order. If this queue is already deployed, add a second queue, because changing fifo deletes its messages';
   return [
     {
       holds: !services.includes('s3.amazonaws.com'),
-      message: `a bucket notifies ${queue.node.path}, but S3 can't send notifications to a FIFO queue. Set fifo: false, or send the bucket's events through an EventBridge rule`,
+      message: `a bucket notifies ${queue.node.path}, but S3 can't send notifications to a FIFO queue. ${standardQueueAdvice}. You can instead send the bucket's events through an EventBridge rule`,
     },
     {
       holds: !(needsDeduplicationId && services.includes(eventBridge)),
-      message: `an EventBridge rule sends to ${queue.node.path}, but sets no deduplication id, so SQS would refuse every event. Set contentBasedDeduplication: true, or fifo: false`,
+      message: `an EventBridge rule sends to ${queue.node.path}, but sets no deduplication id, so SQS would refuse every event. Set contentBasedDeduplication: true in your stack. With runOn: 'container', set it on the queue's node.defaultChild`,
     },
     ...listSubscribedTopics(queue).map((topic) => ({
       // CDK can't always tell the type of an imported topic, so we refuse only a topic that is certainly standard.
       holds: mayBeFifo(topic, topic.topicName),
-      message: `${queue.node.path} subscribes to the standard topic ${topic.node.path}, which can't deliver to a FIFO queue. Set fifo: false, or use a FIFO topic`,
+      message: `${queue.node.path} subscribes to the standard topic ${topic.node.path}, which can't deliver to a FIFO queue. ${standardQueueAdvice}. If you need the order, publish to a new FIFO topic instead`,
     })),
   ];
 }

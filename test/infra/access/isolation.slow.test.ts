@@ -100,7 +100,8 @@ describe('settings that widen a role', () => {
     expect(Math.max(...measure('AWS::IAM::ManagedPolicy'))).toBeLessThan(6_144);
     expect(measure('AWS::IAM::ManagedPolicy').length).toBeLessThanOrEqual(10);
     expect(() => share(80)).toThrow(
-      /80 jobs.*put fewer jobs on one sharedQueue.* split that group or limit/,
+      // In a split group, two withdrawals from one account could overlap.
+      /80 jobs.*put fewer jobs on one sharedQueue.* must not overlap need the same group\.name/,
     );
   });
 });

@@ -165,7 +165,7 @@ describe('existing resources of a Lanekeeper', () => {
     expect(listPermissions(template)['TimerFunctionRole']).toContain(`kms:Decrypt on ${keyArn}`);
   });
 
-  it.each<[string, GetProps]>([
+  it.each<[string | RegExp, GetProps]>([
     [
       'jobsTable has no stream',
       (stack) => ({ jobsTable: dynamodb.Table.fromTableName(stack, 'Table', 'shop') }),
@@ -226,7 +226,8 @@ describe('existing resources of a Lanekeeper', () => {
       }),
     ],
     [
-      'the queue Data/Audit is in another stack, so subscribing it to the SNS topic',
+      // The other subscribers of a deployed topic would silently get no more events.
+      /the queue Data\/Audit is in another stack, so subscribing it to the SNS topic.* deletes its subscriptions/,
       (stack) => ({ functions: { audit: { queue: createQueue(stack, 'Audit') } } }),
     ],
     [
@@ -326,7 +327,7 @@ describe('the queue of a handler', () => {
     });
   });
 
-  it.each<[string, GetProps]>([
+  it.each<[string | RegExp, GetProps]>([
     ['queue (Test/Queue) is a standard queue', withArn(arn('sqs', 'orders'))],
     [
       'queue is in the region us-east-1, but the stack is in eu-west-1',
@@ -342,7 +343,8 @@ describe('the queue of a handler', () => {
       (stack) => ({ queue: createQueue(stack, 'Queue'), timeout: Duration.minutes(2) }),
     ],
     [
-      'deadLetterQueue (Test/Dead) is a standard queue',
+      // Setting fifo: false to match a dead-letter queue would replace a deployed FIFO queue.
+      /deadLetterQueue \(Test\/Dead\) is a standard queue.* If your senders already use a standard queue.* deletes its messages/,
       (stack) => {
         const deadLetterQueue = { queue: new sqs.Queue(stack, 'Dead'), maxReceiveCount: 1_000 };
         return { queue: createQueue(stack, 'Queue', { deadLetterQueue }) };

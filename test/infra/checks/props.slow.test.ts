@@ -97,6 +97,13 @@ describe('a setting that the construct would replace or ignore', () => {
       'functions.timer is ambiguous, because job "timer" in lanekeeper.config.ts has the same name as one of lanekeeper\'s built-in functions',
       { jobs: [defineEmptyJob('timer')], functions: { timer: {} } },
     ],
+    [
+      `functions.render.environment has no effect, because job "render" has runOn: 'container'`,
+      {
+        jobs: [defineEmptyJob('render', { runOn: 'container' })],
+        functions: { render: { environment: { STAGE: 'test' } } },
+      },
+    ],
     ['"config" must be the path of your config', { config: {} as never }],
   ])('is refused: %s', (message, props) => {
     expect(() => createLanekeeper(props)).toThrow(message);

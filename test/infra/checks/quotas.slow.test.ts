@@ -37,7 +37,8 @@ describe('the number of resources in a stack', () => {
   it('is refused above 500, with both numbers and the way out', () => {
     expect(synthesizeWithCount(500)).not.toThrow();
     expect(synthesizeWithCount(501)).toThrow(
-      /has 501 resources, but CloudFormation allows 500\. .* another stack/,
+      // A queue that moves to another stack would lose its messages.
+      /has 501 resources, but CloudFormation allows 500\. .* hold no data to another stack.* don't move a queue.* KMS key/,
     );
   });
 });
@@ -58,7 +59,7 @@ describe('the template of a stack', () => {
   it('is refused above 1 MB, with a way out that helps', () => {
     expect(synthesize(50_000, 1)).toThrow(/10\d{5} bytes, .* 1000000.*suppressTemplateIndentation/);
     expect(synthesize(50_000, 1, { suppressTemplateIndentation: true })).not.toThrow();
-    expect(synthesize(60_000, 1)).toThrow('move resources to another stack');
+    expect(synthesize(60_000, 1)).toThrow('move resources that hold no data to another stack');
   });
 
   it('is refused above 200 outputs, to which callers in other stacks add one for each queue', () => {

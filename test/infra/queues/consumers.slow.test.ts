@@ -19,7 +19,8 @@ describe('a consumer of a job that is not in its config', () => {
   ])('gets one warning if %s', (_, props) => {
     expect(listWarnings(createLanekeeper(props))).toEqual([
       expect.stringMatching(
-        /^consumer "audit" would get no events from job "copy", .* the prop "topic"/,
+        // The other subscribers of a deployed topic would silently get no more events.
+        /^consumer "audit" would get no events from job "copy", .* the prop "topic".* deletes its subscriptions/,
       ),
     ]);
   });

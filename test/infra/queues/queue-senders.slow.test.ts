@@ -82,22 +82,28 @@ describe('a QueueFunction with fifo: false', () => {
 
     expect(check(standard)).not.toThrow();
     expect(check((stack) => importQueues(stack, 'orders'))).toThrow(
-      'queue (Test/orders) is a FIFO queue, but you have set fifo: false',
+      // Changing `fifo` would replace a deployed queue, and lose its messages.
+      /queue \(Test\/orders\) is a FIFO queue, but you have set fifo: false\. If your senders already use a FIFO queue.* deletes its messages/,
     );
   });
 
   it('refuses contentBasedDeduplication', () => {
     expect(() => synthesizeWorker({ fifo: false, contentBasedDeduplication: true })).toThrow(
-      'contentBasedDeduplication needs a FIFO queue',
+      // Changing `fifo` would replace a deployed queue, and lose its messages.
+      /contentBasedDeduplication needs a FIFO queue.* already deployed as a FIFO queue.* deletes its messages/,
     );
   });
 });
 
 describe('an AWS service that sends to a QueueFunction', () => {
-  it.each<[string, Connect]>([
-    ["S3 can't send notifications to a FIFO queue. Set fifo: false", bucket],
-    ['Set contentBasedDeduplication: true', rule],
-    ['the standard topic Test/Topic', topic(false)],
+  // Changing `fifo` would replace a deployed queue, and lose its messages.
+  it.each<[RegExp, Connect]>([
+    [
+      /S3 can't send notifications to a FIFO queue.* add a second queue.* deletes its messages/,
+      bucket,
+    ],
+    [/Set contentBasedDeduplication: true(?!.*fifo)/, rule],
+    [/the standard topic Test\/Topic.* add a second queue.* deletes its messages/, topic(false)],
   ])('is refused if nothing would arrive: %s', (message, connect) => {
     expect(() => synthesize(connect)).toThrow(message);
   });

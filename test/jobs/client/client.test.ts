@@ -496,7 +496,13 @@ describe('defining a job', () => {
       );
     expect(() =>
       createHandlerOn([job, defineJob({ ...settings, name: 'x' })], createTestBackend()),
-    ).toThrow(expect.objectContaining({ code: 'job-name-twice' }));
+    ).toThrow(
+      expect.objectContaining({
+        code: 'job-name-twice',
+        // The unfinished jobs of a renamed job would never run.
+        message: expect.stringContaining("Rename the one that isn't deployed yet"),
+      }),
+    );
   });
 });
 
