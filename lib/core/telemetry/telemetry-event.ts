@@ -161,7 +161,7 @@ export interface TelemetryEvents {
   'response-lost': { table?: string; target?: string };
   /**
    * A row of the jobs table was skipped, because lanekeeper couldn't read it. `key` is the row's partition key. Repair
-   * or delete the row.
+   * the row.
    */
   'row-malformed': { table: string; key: string; reason: string };
 

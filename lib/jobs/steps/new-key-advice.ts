@@ -18,7 +18,7 @@ export function adviseOnNewKey({ status, erasedAt, parent }: JobRow): string {
   if (status === 'succeeded' || erasedAt !== undefined)
     return `${warning}, including those that the old job has done`;
   if (parent !== undefined)
-    return `${warning}, and the old job's parent would not notice it. If the parent still needs this work, cancel and replace the parent instead. Before you cancel or undo anything, read ${replacementGuide}`;
+    return `${warning}, and the old job's parent would not notice it. If the parent still needs this work, cancel and replace the parent instead. Otherwise, the old job must be cancelled before you submit the new one. Before you cancel or undo anything, read ${replacementGuide}`;
   return `${warning}, such as a charge. Before you submit the new job, ${describePreparation(status)}, and then undo the rest of its work. See ${replacementGuide}`;
 }
 

@@ -56,7 +56,7 @@ export class StepNames {
     if (this.#called.has(label))
       throw fatal(
         'duplicate-step',
-        `${label} was called twice in one run: add something to its name, such as an item's id. job.waitFor(…) takes a name in the option "as"`,
+        `${label} was called twice in one run: add something to its name, such as an item's id. job.waitFor(…) takes a name in the option "as". To retry a step, throw an error inside it instead, because a new name gets a new idempotency key`,
       );
     this.#called.add(label);
     this.#missing.delete(label);

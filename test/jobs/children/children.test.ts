@@ -425,6 +425,17 @@ describe('a parent', () => {
     expect(await local.jobs.list(double).toArray()).toEqual([]);
   });
 
+  it('is told to remove a duplicate request, because a child without a key would repeat its work', async () => {
+    const requests = [request('ada', 1), request('ada', 1)];
+    await using local = await runParent(defineParent((job) => job.all('a', double, requests)));
+
+    expect(await local.getParent()).toMatchObject({
+      failure: {
+        message: expect.stringMatching(/Remove the duplicates.* only if both jobs should run$/),
+      },
+    });
+  });
+
   it('fails if the key of a child belongs to another job', async () => {
     const parent = defineParent(async (job) => {
       await job.submit('first', double, request('ada', 1));

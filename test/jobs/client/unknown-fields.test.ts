@@ -31,6 +31,8 @@ describe('a field that a request does not have', () => {
 
   it.each([
     ['priority', 'no priority'],
+    // In a group of its own, an urgent withdrawal could overlap with an ordinary one.
+    ['priority', 'must not overlap, give the new job the same group.key and the same group.name'],
     ['delay', 'Use startAt'],
     ['jobId', 'Use key'],
     ['groupId', 'Set group in defineJob'],

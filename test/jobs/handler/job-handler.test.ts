@@ -336,6 +336,17 @@ describe('a handler that does not complete its job', () => {
     expect(await runRelay(backend)).toMatchObject([{ type: 'count.failed', data: { code } }]);
   });
 
+  it('says to return the file of a large output, because the job would otherwise succeed without it', async () => {
+    const backend = createTestBackend();
+    const job = countJob(async () => ({ n: 1, more: 'x'.repeat(64 * 1024) }));
+
+    await deliver(backend, job, await submitJob(backend, job));
+
+    expect(backend.job('count', 'a')).toMatchObject({
+      failure: { message: expect.stringContaining('return job.complete({ file })') },
+    });
+  });
+
   it('has its failure saved in the row, cut to 4 KB', async () => {
     const backend = createTestBackend();
     const job = countJob(async () => {

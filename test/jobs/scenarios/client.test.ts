@@ -62,7 +62,8 @@ describe('jobs.wait', () => {
     await using local = await startLocal({ jobs: [report] });
 
     await expect(local.jobs.wait(report, 'typo', { timeout: hours(1) })).rejects.toThrow(
-      'no job "report" has the key "typo". Submit it first',
+      // Submitting a job whose retention is over would charge its customer again.
+      /no job "report" has the key "typo"\. Check the key.* deleted .* would repeat its work/,
     );
   });
 });

@@ -199,7 +199,8 @@ describe('the jobs of a group', () => {
     const refund = defineJob({ name: 'refund', input: task, group, run: async () => {} });
 
     await expect(startLocal({ jobs: [payout, refund] })).rejects.toThrow(
-      `job "payout" and job "refund" share the group "seller", but the first has onFailure 'block' and the second has 'continue'. Use the same settings in both jobs, or a different name in one`,
+      // Another name would let the jobs overlap, and 'continue' would let a refund overtake a failed payout.
+      /job "payout" and job "refund" share the group "seller", but the first has onFailure 'block' and the second has 'continue'\. Use the same settings in both jobs\. Choose 'block' if later jobs must wait for a failed one$/,
     );
   });
 });

@@ -166,7 +166,8 @@ describe('a limit', () => {
     const refund = defineLimited({ name: 'bank', concurrency: 5 }, { name: 'refund' });
 
     await expect(startLocal({ jobs: [pay, refund] })).rejects.toThrow(
-      'job "pay" and job "refund" share the limit "bank", but the first has {"concurrency":3} and the second has {"concurrency":5}. Use the same settings in both jobs, or a different name in one',
+      // The error must not offer another name, with which the two jobs together would exceed the limit.
+      /job "pay" and job "refund" share the limit "bank", but the first has {"concurrency":3} and the second has {"concurrency":5}\. Use the same settings in both jobs$/,
     );
   });
 

@@ -239,7 +239,8 @@ describe('a mistake in a call', () => {
     ['step-name-invalid', /got an empty one/, (job) => job.step('', one)],
     [
       'duplicate-step',
-      /step "a" .* add something/,
+      // A retry loop that numbers its steps would charge once for each name.
+      /step "a" .* add something.* To retry a step, throw an error inside it/,
       (job) => job.step('a', one).then(() => job.step('a', one)),
     ],
     [

@@ -66,7 +66,8 @@ describe('the advice to use a new key', () => {
     await submit('a', 'delegate');
 
     await expect(local.jobs.retry(transfer, 'of-a', { from: 'call' })).rejects.toThrow(
-      'cancel and replace the parent instead',
+      // Unless the old child is cancelled, a later bulk retry would do its work too.
+      'cancel and replace the parent instead. Otherwise, the old job must be cancelled before',
     );
   });
 
