@@ -72,7 +72,7 @@ export class Inbox<Tx> {
     this.#owners.set(name, owner);
     if (owner !== consumerName)
       throw settingFailure(
-        `the consumers "${owner}" and "${consumerName}" both pass "${name}" to postgres.handleOnce, so only one of them would process each event. Give each its own name`,
+        `the consumers "${owner}" and "${consumerName}" both pass "${name}" to postgres.handleOnce, so only one of them would process each event. Change that name in the consumer that isn't deployed yet, because a new name has no record of the events that were already processed`,
       );
   }
 
@@ -135,6 +135,6 @@ function supersededFailure(step: string): Failure {
 function endedTransactionFailure(): Failure {
   return fatal(
     'transaction-ended',
-    'your code has committed or rolled back the transaction, which lanekeeper must do itself. Remove that COMMIT or ROLLBACK. Return from your function to commit, or throw an error to roll back',
+    'your code has committed or rolled back the transaction, which lanekeeper must do itself. Remove that COMMIT or ROLLBACK. Return from your function to commit, or throw an error to roll back. After a COMMIT, your SQL is saved already. A redrive can then apply it twice, and a retry skips the step, which returns undefined',
   );
 }

@@ -7,6 +7,7 @@
  * it from the group in which a job runs.
  */
 
+import { missingJobAdvice } from '../core/advice.ts';
 import { assertNever } from '../core/assert-never.ts';
 import { fatal, isFailure } from '../core/failures/failure.ts';
 import { checkKeyText, toMessageGroupId } from '../core/ids.ts';
@@ -139,7 +140,7 @@ function requireChange(call: JobCall, { kind }: { readonly kind: string }): void
   if (kind === 'missing')
     throw fatal(
       'job-missing',
-      `postgres.${call.kind} had no effect, because ${job} does not exist. Submit it first`,
+      `postgres.${call.kind} had no effect, because ${job} does not exist. lanekeeper won't retry the call. ${missingJobAdvice}`,
     );
   if (kind === 'ended' || kind === 'finished')
     throw fatal(

@@ -39,8 +39,9 @@ it("gives a second stack, dev and startLocal none of the owner's messages, and s
   await deploy(project.pool, 'emulator', '000000000000').runRelay();
   await staging.runRelay();
   await staging.send('audit', 'ada', ...texts);
+  // Without the warning at its end, a copy for tests would send production's messages.
   const sentence =
-    /another deployment already uses this database \(its queue is \S+:staging\.fifo.*lanekeeper\.owner/;
+    /another deployment already uses this database \(its queue is \S+:staging\.fifo.*lanekeeper\.owner.* copy .* the original's waiting messages/;
 
   await branch.runRelay();
   await expect(startLocal({ postgres: branch.postgres })).rejects.toThrow(sentence);
