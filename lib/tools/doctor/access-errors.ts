@@ -14,6 +14,9 @@ const accessDenied = /^(AccessDenied|AuthorizationError|NotAuthorized|Forbidden|
 const notFound =
   /^(ResourceNotFound|NoSuchBucket|NotFound|QueueDoesNotExist|AWS\.SimpleQueueService\.NonExistentQueue|InvalidAddress)/;
 
+const newTopicAdvice =
+  'A new topic has no subscriptions, so subscribe all its receivers again, and repeat this check, which covers only the consumers that this stack runs on Lambda. Then send the job events that they have missed with "lanekeeper outbox replay --since TIME_OF_DELETION"';
+
 /** Turns the error of a request for a resource into a Failure that says how to fix it. */
 export function explainAccessError(
   error: unknown,
@@ -31,7 +34,8 @@ export function explainAccessError(
     return resourceFailure(resource, 'access-denied', problem);
   }
   if (notFound.test(text)) {
-    const problem = `does not exist in ${region}. Create it, or correct ${getVariableName(resource)}`;
+    const nextStep = resource.kind === 'topic' ? `. ${newTopicAdvice}` : '';
+    const problem = `does not exist in ${region}. Create it, or correct ${getVariableName(resource)}${nextStep}`;
     return resourceFailure(resource, `${resource.kind}-missing`, problem);
   }
   const problem = `can't be checked (${text}). Verify its name, the region and the endpoint`;

@@ -95,7 +95,7 @@ async function checkTopic(context: DoctorContext, id: string, alarms: readonly M
   } catch (error) {
     if (!isFailure(error, 'topic-missing')) throw error;
     const problem =
-      'does not exist, so every alarm is silent. Create it, or deploy with another topic';
+      'does not exist, so every alarm is silent. Create it, or deploy with another topic. Then repeat this check, because a new topic has no subscriptions';
     return [createFinding(topic, 'alarm-topic-missing', problem)];
   }
 }

@@ -6,7 +6,11 @@ import {
 } from '@aws-sdk/client-dynamodb';
 import { assertNever } from '../../core/assert-never.ts';
 import { isBuiltInTable } from '../../core/ports/table.ts';
-import { type IndexDefinition, tables } from '../../core/resources/resources.ts';
+import {
+  environmentVariables,
+  type IndexDefinition,
+  tables,
+} from '../../core/resources/resources.ts';
 import {
   findJobsTableProblems,
   findKeyProblems,
@@ -47,7 +51,9 @@ type Fix = readonly [advice: string, ...repair: string[]];
 function describeFix(problem: TableProblem, table: TableDescription): Fix {
   switch (problem.code) {
     case 'table-keys-wrong':
-      return ["Recreate it, since keys can't be changed"];
+      return [
+        `Keys can't be changed, so don't run any repair on this table. Put the right table's name into ${environmentVariables.tables}. If you have no such table, create one under a new name`,
+      ];
     case 'stream-off':
       return describeStreamFix(table);
     case 'index-missing':

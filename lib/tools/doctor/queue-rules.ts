@@ -112,7 +112,7 @@ function findRedriveProblems(
   const handlerTargetName = handler.deadLetters?.split(/[/:]/).at(-1);
   const handlerTargetArn = handlerTargetName && deadLetterArn?.replace(/[^:]+$/, handlerTargetName);
   if (handlerTargetArn && handlerTargetArn !== deadLetterArn) {
-    const text = `has the dead-letter queue ${deadLetterArn}, but its handler sends dead letters to ${handlerTargetName}, so a redrive would miss them. Make ${handlerTargetName} the queue's dead-letter queue`;
+    const text = `has the dead-letter queue ${deadLetterArn}, but its handler sends dead letters to ${handlerTargetName}, so a redrive would miss them. First deal with the messages in the current dead-letter queue, because the change leaves them behind. Then make ${handlerTargetName} the queue's dead-letter queue`;
     return [
       {
         code: 'queue-dead-letters-differ',

@@ -181,6 +181,10 @@ describe('the doctor, when AWS responds with errors', () => {
       'topic-missing',
       'bus-missing',
     ]);
+    // A topic without subscribers would accept the waiting events, and drop them.
+    expect(failures[4]?.message).toMatch(
+      /no subscriptions.* repeat this check, which covers only.* outbox replay/,
+    );
   });
 
   it('names an endpoint that accepts requests but never responds', async () => {

@@ -176,7 +176,8 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
     expect(await withTables({ messages: wrongKeys })).toMatchObject([
       {
         code: 'table-keys-wrong',
-        message: `the table "${wrongKeys}" (configured as "messages") has the keys id (S), at (S), but needs pk (S), sk (S). Recreate it, since keys can't be changed`,
+        // The table may belong to another application, whose rows would be lost if it were recreated.
+        message: `the table "${wrongKeys}" (configured as "messages") has the keys id (S), at (S), but needs pk (S), sk (S). Keys can't be changed, so don't run any repair on this table. Put the right table's name into LANEKEEPER_TABLES. If you have no such table, create one under a new name`,
       },
     ]);
   });

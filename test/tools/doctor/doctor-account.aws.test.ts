@@ -104,8 +104,13 @@ describe('the doctor’s check of an alarm topic', () => {
     );
 
     expect(await listCodes(await createAlarm(topicArn))).toEqual(['warning alarm-topic-unheard']);
-    expect(await listCodes(await createAlarm(`${topicArn}-gone`))).toEqual([
-      'error alarm-topic-missing',
+    expect(await listFindings(await createAlarm(`${topicArn}-gone`))).toMatchObject([
+      {
+        level: 'error',
+        code: 'alarm-topic-missing',
+        // With only a new topic, the alarms would stay silent.
+        message: expect.stringContaining('a new topic has no subscriptions'),
+      },
     ]);
   });
 

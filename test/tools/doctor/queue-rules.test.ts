@@ -78,7 +78,14 @@ describe('the source queue of a function', () => {
 
     expect(check('dead.fifo')).toEqual([]);
     expect(check('other.fifo')).toMatchObject([
-      { code: 'queue-dead-letters-differ', repair: [expect.stringContaining(fix)] },
+      {
+        code: 'queue-dead-letters-differ',
+        // After the repair, no command would find the old dead letters.
+        message: expect.stringContaining(
+          'First deal with the messages in the current dead-letter queue',
+        ),
+        repair: [expect.stringContaining(fix)],
+      },
     ]);
   });
 
