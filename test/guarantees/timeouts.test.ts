@@ -91,7 +91,7 @@ describe.each(['message', 'job'])('a %s', (kind) => {
       const message = expect.stringMatching(
         kind === 'job'
           ? /timeout.*steps.*remaining\(\).*retryLater/
-          : /^(?!.*retryLater).*timeout.*steps.* give the job a "group".* 'block'.* Later messages don't wait/,
+          : /^(?!.*retryLater).*timeout.*steps.* give the job a "group".* 'block'.* Later messages don't wait.* same group\.name/,
       );
 
       expect(await runUntilGivenUp(work, { maxAttempts: 1 })).toMatchObject({
