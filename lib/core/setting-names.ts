@@ -88,6 +88,6 @@ function suggestNames(name: string, names: object): string {
   return parent ? `Use ${parent[0]}.${name}` : `Use one of ${formatNames(names)}`;
 }
 
-const getType = (value: unknown): string => (value === null ? 'null' : typeof value);
+export const getType = (value: unknown): string => (value === null ? 'null' : typeof value);
 
 const formatNames = (names: object): string => Object.keys(names).sort().join(', ');

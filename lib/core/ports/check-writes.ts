@@ -5,6 +5,7 @@
  */
 
 import { type Failure, fatal } from '../failures/failure.ts';
+import { getType } from '../setting-names.ts';
 import { isSet, rowFormat } from '../values/dynamodb-json.ts';
 import { isNumeric } from '../values/dynamodb-number.ts';
 import { checkValue } from '../values/values.ts';
@@ -80,8 +81,6 @@ function countConditions(conditions: readonly StoreCondition[]): number {
 
 const isRecord = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && !Array.isArray(value) && !isSet(value);
-
-const getType = (value: unknown): string => (value === null ? 'null' : typeof value);
 
 const isFieldName = (name: unknown): boolean => typeof name === 'string' && name !== '';
 
