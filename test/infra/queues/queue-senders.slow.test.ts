@@ -99,7 +99,7 @@ describe('an AWS service that sends to a QueueFunction', () => {
   // Changing `fifo` would replace a deployed queue, and lose its messages.
   it.each<[RegExp, Connect]>([
     [
-      /S3 can't send notifications to a FIFO queue.* add a second queue.* deletes its messages/,
+      /S3 can't send notifications to a FIFO queue\. Use a queue with fifo: false.* add a second queue.* deletes its messages/,
       bucket,
     ],
     [/Set contentBasedDeduplication: true(?!.*fifo)/, rule],
