@@ -6,7 +6,7 @@
 import type { Instant } from '../../core/time.ts';
 import { toWellFormed } from '../../core/values/json.ts';
 import { listNeededKeys } from '../candidates.ts';
-import { addPastAttempt } from '../engine/history.ts';
+import { addPastAttempt, stoppedByOperator } from '../engine/history.ts';
 import { extendChange } from '../engine/job-writes.ts';
 import { hasEnded, type JobRow } from '../row/job-row.ts';
 import { end, type JobChange, newOrphans, requestCancel } from '../transitions.ts';
@@ -58,6 +58,6 @@ export const waitsForStart = (job: JobRow): boolean =>
  * further writes of that worker. The files that the worker has uploaded are left to the cleanup function.
  */
 export function takeFromWorker(job: JobRow, now: Instant): JobChange {
-  const attempts = addPastAttempt(job, 'stopped-by-operator', now);
+  const attempts = addPastAttempt(job, stoppedByOperator, now);
   return { set: { attempts, ...newOrphans }, add: { generation: 1 } };
 }

@@ -17,6 +17,9 @@ import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts
 import type { Superseded } from '../fencing.ts';
 import type { JobRow, PastAttempt, RunningJob } from '../row/job-row.ts';
 
+/** The `code` of an attempt that an operator has taken away from its worker. */
+export const stoppedByOperator = 'stopped-by-operator';
+
 const maxKeptAttempts = 10;
 
 /** We leave longer step names out of `attempts`, because a name may have 1 KB, and ten would bloat the job's row. */
