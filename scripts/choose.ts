@@ -42,6 +42,10 @@ async function run({ command }: Choice): Promise<void> {
   process.on('SIGINT', () => {});
   process.on('SIGTERM', () => child.kill('SIGTERM'));
   process.exitCode = await waitForExit(child);
+  if (child.signalCode === null) return;
+  // After Ctrl-C, bash stops a surrounding script only if the process that it waits for was killed by that signal too.
+  process.removeAllListeners(child.signalCode);
+  process.kill(process.pid, child.signalCode);
 }
 
 function formatChoices({ description, choices, defaultChoice }: Script): string {

@@ -1,6 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { scripts } from '../../../scripts/choices.ts';
 
 const listScripts = (path: string) => Object.keys(JSON.parse(readFileSync(path, 'utf8')).scripts);
@@ -71,6 +73,19 @@ describe('a script with choices', () => {
 
     expect(stderr).toContain('got "a few"');
     expect(status).toBe(2);
+  });
+
+  it.each(['INT', 'TERM'])('ends with SIG%s if that signal has ended its command', (name) => {
+    // The script runs each command with `sh`, so we replace `sh` with a program that sends itself the signal.
+    const folder = mkdtempSync(join(tmpdir(), 'choose-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    writeFileSync(join(folder, 'sh'), `#!/bin/sh\nkill -${name} $$\n`, { mode: 0o755 });
+
+    const { signal } = spawnSync(process.execPath, ['scripts/choose.ts', 'simulate'], {
+      env: { PATH: folder },
+    });
+
+    expect(signal).toBe(`SIG${name}`);
   });
 });
 
