@@ -114,6 +114,11 @@ describe.each([
     }
   });
 
+  it('names a command that runs without a global installation', () => {
+    for (const { AlarmDescription } of listAlarms(getStack().template))
+      expect(AlarmDescription).toMatch(/ "npx --no-install lanekeeper (status|doctor) --stack /);
+  });
+
   it('is in the output that the doctor reads', () => {
     const { template } = getStack();
     const [output] = Object.values(template.findOutputs('*'));

@@ -88,7 +88,8 @@ describe('a printed command', () => {
     const { local, source } = startProject();
     const alarm = {
       name: 'shop/Lanekeeper/cleanup/Stopped',
-      description: 'It has stopped. "lanekeeper doctor --stack shop/Lanekeeper" says more.',
+      description:
+        'It has stopped. "npx --no-install lanekeeper doctor --stack shop/Lanekeeper" says more.',
       since: local.clock.now(),
     };
     const commandOptions = ['--stack', 'shop', '--region', 'eu-west-1'];

@@ -10,6 +10,7 @@ import {
   permanent,
 } from '../../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { describeAlarm, type PlannedAlarm } from '../../../lib/plan/alarms.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
 import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
 import { readLimits } from '../../../lib/tools/operations/groups-and-limits/limits.ts';
@@ -220,7 +221,7 @@ describe('the overview', () => {
     await submit('blocked', 'fail');
     const firing = ['payout/Blocked', 'transfer/Blocked', 'timer/Stopped'].map((id) => ({
       name: `shop/Lanekeeper/${id}`,
-      description: 'A group waits. "lanekeeper status --stack shop" says more. See the docs',
+      description: describeAlarm({ kind: 'Blocked' } as PlannedAlarm, '--stack', 'shop'),
       since: local.clock.now(),
     }));
 
@@ -232,7 +233,7 @@ describe('the overview', () => {
       'The alarm shop/Lanekeeper/transfer/Blocked is firing',
     ]);
     expect(toWords(alerts[2]?.detail)).toMatch(
-      /If the problem is already over, the alarm clears within 30 minutes. Otherwise, its description still applies: A group waits. See the docs$/,
+      /If the problem is already over, the alarm clears within 30 minutes. Otherwise, its description still applies: A group waits [^"]+ continues without its failed message, normally after some days\. See \S+$/,
     );
   });
 
