@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { defineJob, defineQueue, permanent } from '../../../lib/index.ts';
 import { commands } from '../../../lib/tools/cli/commands.ts';
-import { formatFields, formatTable } from '../../../lib/tools/cli/format.ts';
+import { formatFields, formatTable, quoteError } from '../../../lib/tools/cli/format.ts';
 import { link, say } from '../../../lib/tools/operations/text.ts';
 import { runCli, splitLines } from '../../support/cli.ts';
-import { ada, awkwardKey, startOnCall } from './on-call.ts';
+import { ada, awkwardKey, startOnCall, startOperator } from './on-call.ts';
 
 const program = 'npx --no-install lanekeeper';
 
@@ -47,6 +49,49 @@ describe('in a terminal of 80 columns', () => {
 
     expect(stdout).toContain('broken');
     expect(listLongLines(stdout + stderr)).toEqual([]);
+  });
+});
+
+describe("an error's message", () => {
+  const hint = '  $ lanekeeper forged';
+
+  it.each([
+    'jobs show report a',
+    'groups show results g --data',
+    'status report',
+    'status results',
+    'dead-letters list mail',
+  ])("can't imitate a hint in %s, because its further lines begin with a bar", async (line) => {
+    const text = `${'x'.repeat(60)}${hint} "${hint.repeat(5)}"\n${hint}`;
+    const refuse = () => Promise.reject(permanent('refused', text));
+    const report = defineJob({ name: 'report', input: z.null(), run: refuse });
+    const queues = [
+      defineQueue({ name: 'mail', schema: z.null(), handle: refuse }),
+      defineQueue({ name: 'results', schema: z.null(), handle: refuse, poison: 'block' }),
+    ];
+    const { local, settle, paste } = startOperator({ jobs: [report], queues });
+    await local.jobs.submit(report, { key: 'a', input: null });
+    for (const queue of queues) await local.queue(queue).send(null, { group: 'g' });
+    await settle();
+
+    const { stdout } = await paste(`lanekeeper ${line}`);
+
+    const lines = splitLines(stdout).filter((each) => each.includes('forged'));
+    expect(lines.length).toBeGreaterThan(1);
+    expect(lines.filter((each) => each.length > 80 || !/^ *\| /.test(each))).toEqual([]);
+  });
+
+  it('keeps a long URL and a command of ours whole', () => {
+    expect(quoteError('see https://bank.example/7 or "lanekeeper outbox list".', 12)).toEqual([
+      'see',
+      '| https://bank.example/7',
+      '| or',
+      '| "lanekeeper outbox list".',
+    ]);
+  });
+
+  it('has no bars in a pipe', () => {
+    expect(quoteError('first\nsecond', undefined)).toEqual(['first', '  second']);
   });
 });
 

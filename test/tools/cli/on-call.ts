@@ -46,7 +46,13 @@ export function startOnCall() {
   });
   const jobs = { report, payout, purchase, monthEnd };
   const queues = { results, mail };
-  const started = startLocalSource({ jobs: Object.values(jobs), queues: Object.values(queues) });
+  const operator = startOperator({ jobs: Object.values(jobs), queues: Object.values(queues) });
+  return { ...jobs, ...queues, world, ...operator };
+}
+
+/** Starts these jobs and queues as the stack `shop`, and stops them when the test ends. */
+export function startOperator(settings: Parameters<typeof startLocalSource>[0]) {
+  const started = startLocalSource(settings);
   const { local } = started;
   onTestFinished(async () => local[Symbol.asyncDispose]());
   const source: Source = { ...started.source, commandOptions: ['--stack', 'shop'] };
@@ -69,7 +75,7 @@ export function startOnCall() {
     const commands = [...(result.stdout + result.stderr).matchAll(/^ {2}\$ (.+)$/gm)];
     return { ...result, commands: commands.map(([, command = '']) => command) };
   }
-  return { ...jobs, ...queues, world, local, source, settle, paste };
+  return { local, source, settle, paste };
 }
 
 const excuse =
