@@ -78,7 +78,14 @@ describe('a dead letter that SQS has moved from another queue', () => {
 
     expect(splitLines(list.stdout)).toHaveLength(2);
     expect(listById).toMatchObject({ code: 1, stderr: `${note}\n` });
-    expect(splitLines(withoutPreview(purgeById.stderr))).toEqual([note, 'deleted 0 dead letters']);
+    expect(purgeById.code).toBe(1);
+    expect(splitLines(withoutPreview(purgeById.stderr))).toEqual([
+      note,
+      'deleted 0 dead letters',
+      '',
+      expect.stringContaining(`Nothing matched --id "${cancellationId}"`),
+      expect.stringContaining('$ lanekeeper dead-letters list orders'),
+    ]);
     expect(splitLines(dryRun.stderr)).toEqual([note, 'would delete 2 dead letters']);
     expect(splitLines(withoutPreview(purge.stderr))).toEqual([note, 'deleted 2 dead letters']);
     expect(await drainBodies(dead)).toEqual(['cancellation']);

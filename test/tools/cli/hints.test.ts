@@ -221,7 +221,7 @@ describe('hints', () => {
 
   it('repeat the filters of a list for the redrive, but not its limit', async () => {
     const { paste } = await startWithWork(false);
-    const filters = '--group g --error broken --since 2h';
+    const filters = '--group g --error broken --since 2025-12-31T22:00:00.000Z';
 
     const { commands } = await paste(`lanekeeper dead-letters list mail --limit 1 ${filters}`);
 

@@ -1,6 +1,8 @@
 // Suggests the commands that follow `lanekeeper dead-letters list`.
 
+import { formatIsoTime, type Instant } from '../../../core/time.ts';
 import { formatCommand } from '../../operations/action.ts';
+import type { DeadLetterSelection } from '../../operations/queues/dead-letters.ts';
 import type { Source } from '../../operations/source.ts';
 import type { Hint } from '../hints.ts';
 
@@ -15,13 +17,13 @@ interface ListedDeadLetter {
 }
 
 /**
- * The redrive gets the filters as they were typed, so that it sends back what the operator has looked at. It doesn't
- * get `--limit`, because redriving only a part of a group can break the group's order.
+ * The redrive gets the list's filters, so that it sends back what the operator has looked at. An age such as `1h`
+ * becomes a fixed time, because the operator may paste the command much later. The redrive doesn't get `--limit`,
+ * because redriving only a part of a group can break the group's order.
  */
 export function suggestRepair(
   source: Source,
-  queue: string,
-  { id, group, error, since, until }: Filters,
+  { queue, id, group, error, since, until }: DeadLetterSelection,
   letters: readonly ListedDeadLetter[],
 ): readonly Hint[] {
   const [first] = letters;
@@ -31,13 +33,15 @@ export function suggestRepair(
   const subject = id === undefined ? 'all matching dead letters' : 'the dead letter';
   const redrive = {
     text: `${warnOfInvalidBodies(letters)}To send ${subject} back after you have fixed the cause:`,
-    command: format('redrive', { id, group, error, since, until }),
+    command: format('redrive', { id, group, error, since: toIso(since), until: toIso(until) }),
   };
   if (id !== undefined)
     return [redrive, { text: 'To delete the dead letter:', command: format('purge', { id }) }];
   const show = format('list', { id: first.id });
   return [{ text: 'To see a dead letter with its body:', command: show }, redrive];
 }
+
+const toIso = (time?: number) => (time === undefined ? undefined : formatIsoTime(time as Instant));
 
 /** Returns a sentence that ends with a space, or an empty string. */
 function warnOfInvalidBodies(letters: readonly ListedDeadLetter[]): string {
