@@ -159,7 +159,7 @@ it('corrects the input of one job, unless it is invalid', async () => {
     code: 1,
     stdout: '',
     stderr: expect.stringMatching(
-      /The job runs again with the new input.*Nothing has changed yet/s,
+      /A step that had not succeeded keeps its idempotency key.*The job runs again with the new input.*Nothing has changed yet/s,
     ),
   });
   expect((await correct('{"n":3} --yes')).stdout).toBe('count a: The job runs again.\n');
