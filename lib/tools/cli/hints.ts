@@ -5,6 +5,7 @@
  */
 
 import type { Offer } from '../operations/jobs/actions/requests.ts';
+import { warnOfRetry } from '../operations/jobs/advice.ts';
 import type { JobSummary } from '../operations/jobs/views.ts';
 import { wrapText } from './format.ts';
 
@@ -31,8 +32,7 @@ export function formatHints(
  * @param offers - the actions that the job accepts
  */
 export function suggestRetry(job: JobSummary, offers: readonly Offer[], command: string): Hint {
-  const acceptsPlainRetry = offers.some((offer) => offer.kind === 'retry' && !offer.force);
-  if (!acceptsPlainRetry)
+  if (!offers.some(isPlainRetry))
     return {
       text: "A plain retry can't repair this job. See node_modules/lanekeeper/docs/guides/repair-failed-jobs.md",
     };
@@ -40,7 +40,9 @@ export function suggestRetry(job: JobSummary, offers: readonly Offer[], command:
     return { text: "To start the job's next attempt without its delay:", command };
   // A plain retry acts without asking, so this is the last chance to warn the operator.
   return {
-    text: "Don't retry the job if its work was undone, for example by a refund. If its failed request may have taken effect, first check whether it did, because the other service may have forgotten the idempotency key. To retry the job after you have fixed the cause:",
+    text: `${warnOfRetry('the job')} To retry the job after you have fixed the cause:`,
     command,
   };
 }
+
+export const isPlainRetry = (offer: Offer): boolean => offer.kind === 'retry' && !offer.force;

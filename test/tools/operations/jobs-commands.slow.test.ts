@@ -71,11 +71,16 @@ describe('lanekeeper jobs retry without a key', () => {
     const others = await answering('y')('jobs retry invoice --error TypeError');
 
     expect(withoutTerminal.stderr).toMatch(
-      /^invoice: 2 jobs to retry\n.*\n- The jobs have these errors: 2 with "TypeError".*leaves out 1 job that your code has failed on purpose.*add --yes\n$/s,
+      /^invoice: 2 jobs to retry\n.*\n- The jobs have these errors: 2 with "TypeError\.\w{6}".*leaves out 1 job that your code has failed on purpose.*add --yes\n$/s,
     );
     expect([withoutTerminal.code, declined.code, dryRun.code]).toEqual([1, 1, 0]);
     expect(parseJsonLines(cards.stdout)).toMatchObject([
-      { name: 'invoice', done: 1, left: 0, errors: [{ error: 'card-declined', count: 1 }] },
+      {
+        name: 'invoice',
+        done: 1,
+        left: 0,
+        errors: [{ error: expect.stringMatching(/^card-declined\.\w{6}$/), count: 1 }],
+      },
     ]);
     expect(others).toMatchObject({ code: 0, stdout: 'Retried 2 of 2 jobs.\n' });
   });

@@ -19,12 +19,19 @@ export function adviseOnRepair(job: JobRow): readonly Text[] {
   if (job.status !== 'failed' || job.erasedAt !== undefined) return [];
   const hasFailedChildren = nameFailure(job) === 'child-failed';
   return listPresent(
-    job.parent &&
-      say`If the job's parent has already compensated for this failure, for example with a refund, cancel this job instead of retrying it.`,
+    job.parent && warnOfCompensation('the job'),
     ...(hasFailedChildren ? adviceOnChildren : []),
     ...adviseOnRetry(job, hasFailedChildren),
+    // `groupLock` means that the job still blocks its group, so that no newer job can run before it.
+    job.group !== undefined &&
+      !job.groupLock &&
+      say`A retry moves the job to the end of its group, so it can overwrite the work of newer jobs with older data.`,
   );
 }
+
+/** The warning that an operator must read before a retry of one failed child job, or of many. */
+export const warnOfCompensation = (subject: 'the job' | 'a job'): Text =>
+  say`If ${subject}'s parent has already compensated for the failure, for example with a refund, cancel the job instead of retrying it. But if one of your consumers refunds cancelled jobs, first make it skip that job, or the customer may be refunded twice.`;
 
 const adviceOnChildren: readonly Text[] = [
   say`Retry the failed children first, and retry this job once they have succeeded.`,
@@ -64,6 +71,11 @@ function adviseOnSavedFailure(job: JobRow, { kind, name }: SavedCall): readonly 
     say`If ${code(name)} or an earlier step must run again, retry with --from and the first such step. For example, a charge must run again if it was refunded.`,
     say`Take care with --from, because it also repeats all later steps, even those that have succeeded, so a customer may be charged twice.`,
   ];
+}
+
+/** The two warnings that an operator must read before a plain retry of one failed job, or of many. */
+export function warnOfRetry(subject: 'the job' | 'a job'): string {
+  return `Don't retry ${subject} if its work was undone, for example by a refund. If its failed request may have taken effect, first check whether it did, because the other service may have forgotten the idempotency key.`;
 }
 
 /**
