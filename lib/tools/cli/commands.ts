@@ -64,7 +64,7 @@ After a restore:
 Examples:
   lanekeeper status --stack shop
   lanekeeper jobs show invoice inv-7
-  lanekeeper jobs retry invoice --error TypeError
+  lanekeeper jobs retry invoice --error TypeError.56f223
   lanekeeper groups skip payout seller-7
 
 The docs of the installed version are in node_modules/lanekeeper/docs/index.md`;

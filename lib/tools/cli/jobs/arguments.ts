@@ -55,7 +55,11 @@ export async function hasJobs(source: Source, name: string): Promise<boolean> {
 
 export const filterOptions = {
   status: { type: 'string', value: 'STATUS', help: `one of ${statusFilters.join(', ')}` },
-  error: { type: 'string', value: 'ERROR', help: 'only this error, such as http-503 or TypeError' },
+  error: {
+    type: 'string',
+    value: 'ERROR',
+    help: 'only the error with this id, such as TypeError.56f223, or all errors with this name, such as TypeError',
+  },
   since: defineSinceOption('failed or last changed'),
   group: { type: 'string', value: 'KEY', help: 'only jobs of this group' },
 } as const;
