@@ -133,9 +133,10 @@ describe('an operator who runs only the printed commands', () => {
     await onCall.settle();
     onCall.world.isFixed = true;
 
-    const [child = '', parent = ''] = (await onCall.paste('lanekeeper jobs show month-end may'))
-      .commands;
-    const [retryChild = ''] = (await onCall.paste(child)).commands;
+    const [child = '', _input, parent = ''] = (
+      await onCall.paste('lanekeeper jobs show month-end may')
+    ).commands;
+    const [_childInput, retryChild = ''] = (await onCall.paste(child)).commands;
     for (const command of [retryChild, parent]) await onCall.paste(command);
 
     expect(await onCall.local.jobs.get(onCall.monthEnd, 'may')).toMatchObject({
