@@ -1,22 +1,25 @@
 import { describe, expect, it } from 'vitest';
-import { ada, awkwardKey, startOnCall } from './on-call.ts';
+import * as z from 'zod';
+import { days, defineJob, minutes } from '../../../lib/index.ts';
+import { startBadDeployment } from './bad-deployment.ts';
+import { ada, awkwardKey, startOnCall, startOperator } from './on-call.ts';
 
-type OnCall = ReturnType<typeof startOnCall>;
+type Operator = ReturnType<typeof startOperator>;
 
 /** Begins with `status`, and then pastes the printed command that matches each step. Returns the last output. */
-async function follow({ paste }: OnCall, ...steps: readonly string[]) {
+async function follow({ paste }: Operator, ...steps: readonly string[]) {
   let output = await paste('lanekeeper status');
   for (const step of steps) {
     const command = output.commands.find((each) => each.startsWith(`lanekeeper ${step} `));
     expect(command, `${step} in ${output.stdout}${output.stderr}`).toContain(' --stack shop');
-    expect(output.commands.join()).not.toMatch(/--(yes|force|from)/);
+    expect(output.commands.join()).not.toMatch(/--(yes|force|from|input)/);
     output = await paste(command ?? '');
   }
   return output;
 }
 
 /** Undoes the wrapping of sentences. */
-const unwrap = (text: string) => text.replaceAll(/\n(?! {2}\$)/g, ' ');
+const unwrap = (text: string) => text.replaceAll(/\n(?! {2}\$) */g, ' ');
 
 const retryWarning =
   /Don't retry the job if its work was undone, for example by a refund\. [^$]+ forgotten the idempotency key\. [^$.]+:\n {2}\$ lanekeeper (jobs|groups) retry/;
@@ -145,7 +148,110 @@ describe('an operator who runs only the printed commands', () => {
   });
 });
 
+describe('after a deployment with two bugs', () => {
+  it('the printed commands retry only the jobs of the fixed bug, and then their parents', async () => {
+    const shop = await startBadDeployment();
+
+    const children = await follow(shop, 'jobs list ship', 'jobs retry');
+    const parents = await follow(shop, 'jobs list order', 'jobs retry');
+
+    expect(shop.ran.toSorted()).toEqual(['ada-1', 'ada-2', 'child-1', 'child-2']);
+    expect(shop.ran.filter((key) => key.startsWith('ada'))).toEqual(['ada-1', 'ada-2']);
+    expect(children).toMatchObject({ code: 1, stdout: 'Retried 4 of 4 jobs.\n' });
+    expect(children.stderr).toContain('leaves out 2 jobs that would only get a saved error');
+    expect(unwrap(parents.stderr)).toContain('fails again, unless that child is repaired first');
+    const succeeded = await shop.paste('lanekeeper jobs list order --status succeeded');
+    expect(succeeded.stdout.match(/^child-\d/gm)).toHaveLength(2);
+  });
+
+  it('the question counts the jobs by the ids that status shows, and gives each warning', async () => {
+    const { paste } = await startBadDeployment();
+    const status = await paste('lanekeeper status ship');
+    const [common, rare] = status.stdout.match(/^TypeError\.\w+/gm) ?? [];
+
+    const question = unwrap((await paste('lanekeeper jobs retry ship --error TypeError')).stderr);
+
+    expect(question).toContain(`4 with "${common}", 2 with "${rare}"`);
+    expect(question).toMatch(/if its work was undone.+ forgotten the idempotency key/);
+    expect(question).toMatch(/parent has already compensated.+ first make it skip that job/);
+    expect(question).toContain('can overwrite the work of those jobs with older data');
+  });
+
+  it('the view of one job also warns of a second refund, and of newer jobs in its group', async () => {
+    const { paste } = await startBadDeployment();
+
+    const view = unwrap((await paste('lanekeeper jobs show ship child-1')).stdout);
+
+    expect(view).toMatch(/parent has already compensated.+ first make it skip that job/);
+    expect(view).toContain('can overwrite the work of newer jobs');
+  });
+
+  it('the retry has the filters of the list, with a fixed time and without the limit', async () => {
+    const shop = await startBadDeployment();
+    const [list = ''] = (await shop.paste('lanekeeper status ship')).commands;
+    const since = new Date(shop.local.clock.now() - days(1)).toISOString();
+
+    const { commands, stderr } = await shop.paste(`${list} --since 1d --group ada --limit 1`);
+
+    expect(commands.at(-1)).toBe(
+      list.replace('list', 'retry').replace('--stack', `--since ${since} --group ada --stack`),
+    );
+    expect(unwrap(stderr)).toMatch(/work was undone.+ idempotency key.+\n.+ jobs retry/);
+  });
+
+  it('no retry is offered for mixed errors, declined cards, or jobs that would refuse it', async () => {
+    const { paste } = await startBadDeployment();
+    const { stdout } = await paste('lanekeeper status ship');
+    const [bug, _rare, declined] = stdout.match(/^[\w-]+\.\w{6}/gm) ?? [];
+
+    expect(declined).toContain('card-declined');
+    for (const filters of [
+      '--status failed',
+      `--error ${bug}`,
+      '--status failed --error TypeError --group ada',
+      `--status failed --error ${declined}`,
+      `--status failed --error ${bug} --group refunded`,
+    ]) {
+      const { commands } = await paste(`lanekeeper jobs list ship ${filters}`);
+      expect(commands, filters).toEqual([expect.stringContaining('jobs show')]);
+    }
+  });
+});
+
+describe('the hint for a job that waits for a notification', () => {
+  it('names jobs notify with a warning, but has nothing to paste', async () => {
+    const sign = defineJob({
+      name: 'sign',
+      input: z.null(),
+      notifications: { approval: z.null() },
+      run: async (job) => void (await job.waitFor('approval', { timeout: days(3) })),
+    });
+    const { local, settle, paste } = startOperator({ jobs: [sign] });
+    await local.jobs.submit(sign, { key: 'a', input: null });
+    await settle();
+
+    const { stdout, commands } = await paste('lanekeeper jobs show sign a');
+
+    expect(unwrap(stdout)).toMatch(
+      /really happened.+"jobs notify".+ same id and data.+ can't take/,
+    );
+    expect(commands).toEqual([]);
+  });
+});
+
 describe('the hints for a failed job', () => {
+  it('lead to its input, and name --input with a warning, but not ready to paste', async () => {
+    const onCall = startOnCall();
+    await onCall.local.jobs.submit(onCall.payout, { key: awkwardKey, input: 'g' });
+    await onCall.settle();
+
+    const { stdout, commands } = await follow(onCall, 'groups show', 'jobs show', 'jobs show');
+
+    expect(stdout).toMatch(/^input +"g"$/m);
+    expect(unwrap(stdout)).toMatch(/--input, but if the job may already have acted on the wrong/);
+    expect(commands.join()).not.toMatch(/--input|--data/);
+  });
+
   it.each(['jobs show payout a', 'groups show payout g'])(
     'of %s warn directly above the retry, which does not ask',
     async (line) => {
@@ -171,6 +277,7 @@ describe('the hints for a failed job', () => {
     expect(commands.join()).not.toContain(' retry ');
     expect(stdout).toContain('node_modules/lanekeeper/docs/guides/repair-failed-jobs.md');
     expect(stdout).toContain(giveUp);
+    expect(stdout).not.toContain('--input');
   });
 });
 
@@ -228,4 +335,34 @@ describe('hints', () => {
 
     expect(commands.at(-1)).toBe(`lanekeeper dead-letters redrive mail ${filters} --stack shop`);
   });
+
+  it('redrive the listed dead letters and no others, even if they are pasted much later', async () => {
+    const { local, mail, world, paste } = startOnCall();
+    for (const body of ['first', 'second', 'too new']) {
+      await local.queue(mail).send(body, { group: 'g' });
+      await local.clock.advance(minutes(15));
+    }
+    const { commands } = await paste('lanekeeper dead-letters list mail --since 1h --until 20m');
+    world.isFixed = true;
+    await local.clock.advance(minutes(20));
+
+    await paste(commands.at(-1) ?? '');
+
+    expect(world.done).toEqual(['first', 'second']);
+  });
+
+  it.each(['purge', 'redrive'])(
+    'lead to the ids after a %s has failed with a wrong one',
+    async (verb) => {
+      const { paste } = await startWithWork(false);
+      const line = `lanekeeper dead-letters ${verb} mail`;
+
+      expect(await paste(`${line} --id wrong`)).toMatchObject({
+        code: 1,
+        commands: ['lanekeeper dead-letters list mail --stack shop'],
+      });
+      expect((await paste(`${line} --id wrong --dry-run`)).code).toBe(1);
+      expect((await paste(`${line} --group empty`)).code).toBe(0);
+    },
+  );
 });
