@@ -250,6 +250,7 @@ describe('the hints for a failed job', () => {
     expect(stdout).toMatch(/^input +"g"$/m);
     expect(unwrap(stdout)).toMatch(/--input, but if the job may already have acted on the wrong/);
     expect(commands.join()).not.toMatch(/--input|--data/);
+    expect(stdout, 'a blocking job keeps its place').not.toContain('overwrite');
   });
 
   it.each(['jobs show payout a', 'groups show payout g'])(
