@@ -114,9 +114,11 @@ describe.each([
     }
   });
 
-  it('names a command that runs without a global installation', () => {
+  it('names a command that runs without a global installation, and says where', () => {
     for (const { AlarmDescription } of listAlarms(getStack().template))
-      expect(AlarmDescription).toMatch(/ "npx --no-install lanekeeper (status|doctor) --stack /);
+      expect(AlarmDescription).toMatch(
+        / "npx --no-install lanekeeper (status|doctor) --stack .+ in your project's folder/,
+      );
   });
 
   it('is in the output that the doctor reads', () => {
