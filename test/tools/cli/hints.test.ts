@@ -173,7 +173,9 @@ describe('after a deployment with two bugs', () => {
 
     expect(question).toContain(`4 with "${common}", 2 with "${rare}"`);
     expect(question).toMatch(/if its work was undone.+ forgotten the idempotency key/);
-    expect(question).toMatch(/parent has already compensated.+ first make it skip that job/);
+    expect(question).toMatch(
+      /parent has already compensated.+ first make it skip what was already refunded/,
+    );
     expect(question).toContain('can overwrite the work of those jobs with older data');
   });
 
@@ -182,9 +184,22 @@ describe('after a deployment with two bugs', () => {
 
     const view = unwrap((await paste('lanekeeper jobs show ship child-1')).stdout);
 
-    expect(view).toMatch(/parent has already compensated.+ first make it skip that job/);
+    expect(view).toMatch(
+      /parent has already compensated.+ first make it skip what was already refunded/,
+    );
     expect(view).toContain('can overwrite the work of newer jobs');
   });
+
+  it.each(['ship child-1', 'ship --status failed', 'order child-1'])(
+    "the question of jobs cancel %s says how to avoid repeating a parent's refund",
+    async (selection) => {
+      const { paste } = await startBadDeployment();
+
+      const { stderr } = await paste(`lanekeeper jobs cancel ${selection}`);
+
+      expect(unwrap(stderr)).toMatch(/parent has already undone.+ skip only what was undone/);
+    },
+  );
 
   it('the retry has the filters of the list, with a fixed time and without the limit', async () => {
     const shop = await startBadDeployment();

@@ -31,7 +31,7 @@ export function adviseOnRepair(job: JobRow): readonly Text[] {
 
 /** The warning that an operator must read before a retry of one failed child job, or of many. */
 export const warnOfCompensation = (subject: 'the job' | 'a job'): Text =>
-  say`If ${subject}'s parent has already compensated for the failure, for example with a refund, cancel the job instead of retrying it. But if one of your consumers refunds cancelled jobs, first make it skip that job, or the customer may be refunded twice.`;
+  say`If ${subject}'s parent has already compensated for the failure, for example with a refund, cancel the job instead of retrying it. But if one of your consumers refunds cancelled jobs, first make it skip what was already refunded, or the customer may be refunded twice.`;
 
 const adviceOnChildren: readonly Text[] = [
   say`Retry the failed children first, and retry this job once they have succeeded.`,
