@@ -5,10 +5,10 @@
 
 import { type Failure, fatal } from '../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/ports/invocation-scope.ts';
+import { RequestPool } from '../core/request-pool.ts';
 import { toFields } from '../core/values/fields.ts';
 import { HttpHandler } from './http-handler.ts';
 import { usesProxy } from './proxy.ts';
-import { RequestPool } from './request-pool.ts';
 import { chooseSqsHost } from './sqs/sqs-client.ts';
 
 /** Overrides for the endpoint and region that the SDK finds in the environment, and for the limit on parallel calls. */

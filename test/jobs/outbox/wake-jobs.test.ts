@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { addDuration } from '../../../lib/core/time.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
@@ -16,7 +17,7 @@ import { advanceUntilSettled, runRelay, runTimer } from '../../support/count-job
 import { testTime } from '../../support/job-rows.ts';
 import { sentEvents } from '../../support/relay.ts';
 import { range } from '../../support/tasks.ts';
-import { respondWith, sent } from './ended-jobs.ts';
+import { createEndedJobs, outage, respondWith, sent } from './ended-jobs.ts';
 
 const remind = defineJob({
   name: 'remind',
@@ -62,6 +63,61 @@ describe('the timer', () => {
     expect(peak).toBe(48);
     expect(keys.filter((key) => backend.job('remind', key)['status'] !== 'queued')).toEqual([]);
   });
+
+  it('ends before its timeout if ten job types have a backlog', async () => {
+    const backend = createTestBackend();
+    const startAt = new Date(testTime(1));
+    for (const name of range(10).map((n) => `type${n}`)) {
+      const job = defineJob({ name, input: v.null(), run: async () => {} });
+      backend.deployed[name] = {};
+      for (const n of range(100))
+        await createJobs(backend).submit(job, { key: `${n}`, input: null, startAt });
+    }
+    backend.clock.step(testTime(1));
+    // The reads take turns, as they do if the function is short of CPU time. 48 of them take just under 5 seconds.
+    const read = backend.store.read.bind(backend.store);
+    let queue = Promise.resolve();
+    backend.store.read = (table, key) => {
+      queue = queue.then(() => backend.clock.sleep(seconds(0.1)));
+      return queue.then(() => read(table, key));
+    };
+
+    await runTimer(backend);
+
+    expect(backend.telemetry.at(-1)).toMatchObject({ kind: 'timer-ran' });
+    expect(backend.clock.now() - testTime(1)).toBeGreaterThan(seconds(55));
+    expect(backend.clock.now() - testTime(1)).toBeLessThan(seconds(60));
+  });
+
+  it.each(['check', 'send'])(
+    'wakes jobs without delay while a slow topic holds up the jobs in %s',
+    async (partition) => {
+      const ended = range(150).map((n) => `ended-${n}`);
+      const backend = await createEndedJobs(...ended);
+      respondWith(backend, () => outage);
+      if (partition === 'send') await runRelay(backend);
+      backend.deployed['remind'] = {};
+      const start = addDuration(backend.clock.now(), minutes(10));
+      for (const n of range(100))
+        await createJobs(backend).submit(remind, {
+          key: `${n}`,
+          input: null,
+          startAt: new Date(start),
+        });
+      expect(backend.job('count', 'ended-0')['dueKey']).toContain(partition);
+      backend.clock.step(start);
+      const sendTimes: number[] = [];
+      backend.sender.send = async (target, messages) => {
+        if (target === 'events') await backend.clock.sleep(seconds(15));
+        if (target === 'job-remind') sendTimes.push(...messages.map(() => backend.clock.now()));
+        return messages.map(() => sent);
+      };
+
+      await runTimer(backend);
+
+      expect(sendTimes).toEqual(Array(100).fill(start));
+    },
+  );
 
   it('ends a short wait in its next run if the wake-up message is lost', async () => {
     await using local = await startLocal({ jobs: [remind] });
