@@ -347,7 +347,7 @@ export interface QueueOptions extends ExistingQueueProps {
    * How long before the function's timeout the handler stops its work, so that it still has time to respond to Lambda.
    * If you use middy, make the margin more than four times as long as middy's `timeoutEarlyInMillis`.
    *
-   * @default a tenth of the function's timeout, but at most 2 seconds
+   * @default a fifth of the function's timeout, but at most 5 seconds
    */
   readonly margin?: Duration;
   /**

@@ -105,8 +105,8 @@ describe('a message that always fails', () => {
       work: (name, _, clock) => (name === 'a1' ? clock.sleep(hours(1_000)) : undefined),
     });
 
-    // The function's timeout is 60 seconds. The signal fires after 58, and the grace period is one more.
-    expect(runs['a1']).toEqual(tenRuns.map((time, index) => time + index * 59));
+    // The function's timeout is 60 seconds. The signal fires after 55, and the grace period is one more.
+    expect(runs['a1']).toEqual(tenRuns.map((time, index) => time + index * 56));
     expect(done).toEqual(['b1', 'a2', 'a3']);
     expect(dead).toEqual(['a1']);
   });

@@ -191,7 +191,7 @@ describe('a batch near its deadline', () => {
     const handler = createQueueHandler(
       {
         async parse(text) {
-          await clock.sleep(ms(9_500));
+          await clock.sleep(ms(8_500));
           return text;
         },
         async handle() {

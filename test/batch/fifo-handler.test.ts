@@ -68,7 +68,7 @@ describe('a fifoHandler', () => {
     });
 
     const response = handler(sqsEvent('A1', 'A2', 'B1'), contextWithTimeLeft(10_000));
-    await vi.advanceTimersByTimeAsync(9_500);
+    await vi.advanceTimersByTimeAsync(9_000);
 
     expect(failedIds(await response)).toEqual(['A2', 'B1']);
     expect(vi.getTimerCount()).toBe(0);

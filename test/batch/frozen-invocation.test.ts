@@ -216,8 +216,8 @@ describe('an invocation that has responded', () => {
         wasScopeOpen.push(scope?.isOpen() ?? true);
         if (isClaim) return backend.store.commit(writes, scope);
         if (scope?.isOpen()) {
-          // This ends after the handler has responded, which it does half a second before its timeout.
-          await backend.clock.sleep(milliseconds(59_600));
+          // This ends after the handler has responded, which it does 1.25 seconds before its timeout.
+          await backend.clock.sleep(milliseconds(58_850));
           return { kind: 'unconfirmed' as const };
         }
         resolveEnd();

@@ -5,7 +5,7 @@ import {
   withTimeout,
 } from '../../lib/core/invocation/handler-context.ts';
 import type { Clock } from '../../lib/core/ports/clock.ts';
-import { type Instant, seconds } from '../../lib/core/time.ts';
+import { type Instant, seconds, zero } from '../../lib/core/time.ts';
 import { contextWithTimeLeft } from '../support/sqs-events.ts';
 
 function createSettableClock(): Clock & { time: number } {
@@ -37,6 +37,7 @@ describe('when the system clock is set back', () => {
     const parent = createMessageContext({
       sharesInvocation: () => false,
       abandon() {},
+      minRetryDelay: () => zero,
       lambdaContext,
       invocationScope,
       clock,

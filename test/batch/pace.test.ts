@@ -96,7 +96,7 @@ async function startExports(part: Duration, parts: number, limits: AttemptSettin
 }
 
 describe('jobs and steps that take a large part of the timeout', () => {
-  it.each([{}, { timeout: seconds(45) }])(
+  it.each([{}, { timeout: seconds(48) }])(
     '50 jobs of 40 seconds start 50 times with the limits %j',
     async (limits) => {
       await using local = await startExports(seconds(40), 1, limits);

@@ -4,6 +4,7 @@ import { resolveRetryPolicy } from '../../lib/batch/retries/retry-policy.ts';
 import { type FailedRun, judgeError, judgeTimeout } from '../../lib/batch/retries/retry-verdict.ts';
 import { backendOutage } from '../../lib/core/failures/backend-errors.ts';
 import { createMessageContext } from '../../lib/core/invocation/handler-context.ts';
+import { zero } from '../../lib/core/time.ts';
 import { Failure, hours, permanent, transient, unavailable } from '../../lib/index.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 
@@ -65,6 +66,7 @@ function createRun(of: FailedRun['of'], situation: Situation): FailedRun {
     isLateStart: situation.isLateStart ?? false,
     sharesInvocation: () => false,
     abandon() {},
+    minRetryDelay: () => zero,
   });
   if (situation.isTimeUp) context.abort(transient('deadline', 'the time is up'));
   if (situation.wereRequestsSlow) context.ownRequests.markTimeUsedUp();

@@ -42,8 +42,8 @@ describe('a fifoHandler with the defaults', () => {
   });
 
   it.each([
-    [3, 2.7],
-    [60, 58],
+    [3, 2.4],
+    [60, 55],
   ])('leaves its code most of a timeout of %d seconds', async (timeout, expected) => {
     const times: number[] = [];
     const handler = fifoHandler({

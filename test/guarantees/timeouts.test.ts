@@ -2,12 +2,14 @@ import {
   type Attempt,
   defineJob,
   defineQueue,
+  fifoHandler,
   hours,
   minutes,
   type RetrySettings,
   seconds,
   unavailable,
 } from 'lanekeeper';
+import { exponentialBackoff } from 'lanekeeper/aws';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
@@ -117,6 +119,95 @@ describe.each(['message', 'job'])('a %s', (kind) => {
   });
 });
 
+// On Lambda, code that ignores its signal can run until the function's timeout, if one of our own requests is slow.
+describe('the retry of work that hangs in an invocation of 60 seconds', () => {
+  /** `work` hangs at its first call. `startedAfter` returns the seconds from the first invocation to the second call. */
+  function hangOnce() {
+    const starts: number[] = [];
+    return {
+      async work({ clock }: LocalEnvironment) {
+        if (starts.push(clock.now()) === 1) await clock.sleep(hours(1));
+      },
+      startedAfter: (start: number) => Math.floor((Number(starts[1]) - start) / seconds(1)),
+    };
+  }
+
+  const margins = [
+    ['the default margin', {}],
+    ['a long margin', { margin: seconds(20) }],
+  ] as const;
+
+  it.each(margins)(
+    'waits for that timeout if a message has started late, with %s',
+    async (_, settings) => {
+      const { work, startedAfter } = hangOnce();
+      const orders = defineQueue({
+        ...settings,
+        name: 'orders',
+        schema: z.string(),
+        handle: ({ body }): Promise<void> =>
+          body === 'slow' ? local.clock.sleep(seconds(10)) : work(local),
+      });
+      await using local = await startLocal({ queues: [orders] });
+      const start = local.clock.now();
+
+      await Promise.all(
+        ['slow', 'hangs'].map((body) => local.queue(orders).send(body, { group: 'ada' })),
+      );
+      await local.clock.advance(minutes(2));
+
+      expect(startedAfter(start)).toBe(60);
+    },
+  );
+
+  it.each(margins)('waits for that timeout if a backoff is short, with %s', async (_, settings) => {
+    const { work, startedAfter } = hangOnce();
+    const handler = fifoHandler({
+      ...settings,
+      parse: String,
+      backoff: exponentialBackoff({ minDelay: seconds(2), maxDelay: seconds(2) }),
+      handle: (): Promise<void> => work(local),
+    });
+    await using local = await startLocal({ handlers: { 'orders.fifo': handler } });
+    const start = local.clock.now();
+
+    await local.queue('orders.fifo').send('hangs', { group: 'ada' });
+    await local.clock.advance(minutes(2));
+
+    expect(startedAfter(start)).toBe(60);
+  });
+
+  it.each([
+    ['waits for that timeout if a job has saved a step', minutes(1), 60],
+    ['comes 2 seconds after the grace period if the job has a shorter timeout', seconds(10), 13],
+  ])('%s', async (_, timeout, expected) => {
+    const { work, startedAfter } = hangOnce();
+    const report = defineJob({
+      name: 'report',
+      input: z.null(),
+      timeout,
+      sharedQueue: 'reports',
+      async run(job): Promise<void> {
+        await job.step('first', () => null);
+        await work(local);
+      },
+    });
+    const other = defineJob({
+      name: 'other',
+      input: z.null(),
+      sharedQueue: 'reports',
+      async run() {},
+    });
+    await using local = await startLocal({ jobs: [report, other] });
+    const start = local.clock.now();
+
+    await local.jobs.submit(report, { key: 'a', input: null });
+    await local.clock.advance(minutes(2));
+
+    expect(startedAfter(start)).toBe(expected);
+  });
+});
+
 describe('a healthy job with one attempt of 10 seconds', () => {
   const child = defineJob({ name: 'child', input: z.null(), run: async () => {} });
   type Run = (job: Attempt<null, typeof child>, clock: Clock) => Promise<unknown>;
@@ -137,7 +228,7 @@ describe('a healthy job with one attempt of 10 seconds', () => {
   }
 
   const work: Run = (job, clock) =>
-    job.step('work', ({ signal }) => clock.sleep(seconds(8), signal));
+    job.step('work', ({ signal }) => clock.sleep(seconds(7), signal));
 
   it.each<[string, Run]>([
     ['a saved step', (job, clock) => job.step('first', () => clock.sleep(seconds(3)))],
@@ -156,8 +247,8 @@ describe('a healthy job with one attempt of 10 seconds', () => {
 
   it.each([
     ['claim', 6],
-    ['claim', 9.2],
-    ['save', 3],
+    ['claim', 8.2],
+    ['save', 4],
   ] as const)('goes on if our own %s has taken %d seconds', async (point, delay) => {
     await using local = await startJob(work, ({ faults }) => faults.slow(point, seconds(delay)));
 
@@ -166,11 +257,11 @@ describe('a healthy job with one attempt of 10 seconds', () => {
     expect(await local.read()).toMatchObject({ status: 'succeeded', generation: 2 });
   });
 
-  it.each([0.6, 1.5])(
+  it.each([1.1, 2.5])(
     'goes on if its time ends during our own save, which takes %d seconds',
     async (delay) => {
       await using local = await startJob(
-        (job, clock) => job.step('work', ({ signal }) => clock.sleep(seconds(8.95), signal)),
+        (job, clock) => job.step('work', ({ signal }) => clock.sleep(seconds(7.95), signal)),
         ({ faults }) => faults.slow('save', seconds(delay)),
       );
 
@@ -182,7 +273,7 @@ describe('a healthy job with one attempt of 10 seconds', () => {
 
   it('is reported as failing while it never gets to start', async () => {
     await using local = await startJob(work, ({ faults }) => {
-      for (let n = 0; n < 100; n++) faults.slow('claim', seconds(9.2));
+      for (let n = 0; n < 100; n++) faults.slow('claim', seconds(8.2));
     });
 
     await local.clock.advance(minutes(15));
@@ -195,7 +286,7 @@ describe('a healthy job with one attempt of 10 seconds', () => {
     const requests = Array.from({ length: 120 }, () => ({ input: null }));
     await using local = await startJob(async (job, clock) => {
       if (job.generation === 1) {
-        await clock.sleep(seconds(8.9));
+        await clock.sleep(seconds(7.9));
         local.faults.slow('commit', seconds(0.2));
       }
       await job.submit('all', child, requests);

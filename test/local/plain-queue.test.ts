@@ -42,7 +42,7 @@ describe('a local handler without a backend', () => {
       await local.queue('meters.fifo').send(1, { group: 'a' });
       await local.clock.advance(minutes(1));
 
-      expect(seen).toEqual([seconds(8), 'deadline']);
+      expect(seen).toEqual([seconds(5), 'deadline']);
     },
   );
 

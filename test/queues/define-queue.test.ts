@@ -47,7 +47,7 @@ describe('a defined queue', () => {
     await local.queue(orders).send('a', { group: 'A' });
     await local.runUntilIdle();
 
-    expect(timesLeft).toEqual([minutes(5) - seconds(2)]);
+    expect(timesLeft).toEqual([minutes(5) - seconds(5)]);
   });
 
   it.each([

@@ -237,7 +237,7 @@ describe('handleBatch at the deadline', () => {
   });
 
   it('keeps all results of a call that ends in the grace period', async () => {
-    const work: Work = (_, { clock }) => clock.sleep(seconds(58.5));
+    const work: Work = (_, { clock }) => clock.sleep(seconds(55.5));
     await using local = await startOrders(work, inbox, 'lambda');
     await local.run('A1', 'A1', 'A2', 'A3');
     expect(local.calls).toEqual(['A1 A2 A3']);
@@ -246,7 +246,7 @@ describe('handleBatch at the deadline', () => {
   it('makes no second call and blames no message if a call throws in the grace period', async () => {
     const work: Work = async (names, { clock }) => {
       if (names.length === 1) return;
-      await clock.sleep(seconds(58.5));
+      await clock.sleep(seconds(55.5));
       throw permanent('aborted', 'no');
     };
     await using local = await startOrders(work, once, 'lambda');

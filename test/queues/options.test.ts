@@ -106,7 +106,7 @@ describe('creating the handler of a queue', () => {
 
   it.each<[string, BatchSettings, number]>([
     ['the function limits', {}, 50_000],
-    ['its own settings first', { margin: seconds(5) }, 55_000],
+    ['its own settings first', { margin: seconds(7) }, 53_000],
   ])('takes its margin from %s', async (_, settings, signal) => {
     const clock = createTestClock();
     const backend = Object.assign(new QueueBackend(clock), {

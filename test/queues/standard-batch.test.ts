@@ -2,10 +2,11 @@ import { once } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
 import type { BatchPromise } from '../../lib/batch/returned-values.ts';
-import { type Backend, type HandlerContext, minutes, permanent } from '../../lib/index.ts';
+import { type Backend, type HandlerContext, minutes, permanent, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queues/options.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
+import { advanceUntilSettled } from '../support/count-job.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { failedIds, sqsRecord, standardQueue } from '../support/sqs-events.ts';
 import { own } from '../support/tables.ts';
@@ -73,6 +74,16 @@ describe('handleBatch for a large batch of a standard queue', () => {
     backend.clock.step(backend.clock.next() ?? backend.clock.now());
 
     expect(await failed).toEqual(hundred);
+  });
+
+  it('returns no message of a call that hangs before the invocation has timed out', async () => {
+    const { backend, failed } = invoke(hang);
+
+    expect(await advanceUntilSettled(backend, failed)).toEqual(hundred);
+
+    // The call times out after 56 of 60 seconds. Only ten of its messages have had their own turn by then.
+    expect(backend.hidden).toHaveLength(100);
+    expect(Math.min(...backend.hidden.map(({ timeout }) => timeout))).toBe(seconds(4));
   });
 });
 

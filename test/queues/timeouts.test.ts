@@ -8,6 +8,7 @@ import {
   createTestBackend,
 } from '../support/backend.ts';
 import { advanceUntilSettled } from '../support/count-job.ts';
+import { hang } from '../support/worker.ts';
 
 /** A queue with one attempt of a minute, whose handler ignores its signal. */
 function createQueue(workSeconds: number) {
@@ -40,6 +41,31 @@ describe('a message that hangs in its last attempt', () => {
 
     expect(handle).toHaveBeenCalledOnce();
     expect(backend.kinds().filter((kind) => kind === 'message-dead-lettered')).toHaveLength(1);
+  });
+});
+
+describe('a message that hangs, and whose own delay is shorter than the margin', () => {
+  it('shows operators the time at which SQS delivers it again', async () => {
+    const backend = createTestBackend();
+    const start = backend.clock.now();
+    const queue = defineQueue({
+      name: 'orders',
+      parse: String,
+      margin: seconds(30),
+      retry: { maxDelay: seconds(5) },
+      handle: hang,
+    });
+    const event = createSqsEvent(createRecord('A1'));
+
+    await advanceUntilSettled(
+      backend,
+      createHandlerOn(queue, backend)(event, createContext(backend)),
+    );
+
+    expect(backend.hidden).toMatchObject([{ timeout: seconds(29) }]);
+    expect(backend.store.rawRows('messages')).toMatchObject([
+      { failing: { nextAttemptAt: start + seconds(60) } },
+    ]);
   });
 });
 

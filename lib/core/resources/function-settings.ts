@@ -10,7 +10,8 @@ export interface FunctionSettings {
    * container. (AWS raised Lambda's limit from 15 minutes in November 2026.) On Lambda, this is also the function's
    * timeout, so the abort signal fires shortly before this time is up.
    *
-   * The `margin` setting decides how much earlier the signal fires, which by default is at most 2 seconds.
+   * The `margin` setting decides how much earlier the signal fires, which by default is at most 5 seconds. With a
+   * timeout below 30 seconds or less than 512 MB, that may leave lanekeeper too little time to record a timeout.
    *
    * @default minutes(1)
    */

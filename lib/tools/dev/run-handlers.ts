@@ -17,8 +17,8 @@ import type { Backend } from '../../core/ports/backend.ts';
 import type { Receiver } from '../../core/ports/receiver.ts';
 import type { Store } from '../../core/ports/store.ts';
 import { sqsMaximum } from '../../core/resources/queue-limits.ts';
-import { targets } from '../../core/resources/resources.ts';
-import { add, seconds } from '../../core/time.ts';
+import { durations, targets } from '../../core/resources/resources.ts';
+import { add, multiply } from '../../core/time.ts';
 import { listSchedules } from '../../jobs/schedules/schedule.ts';
 import type { Config } from '../../plan/config/config.ts';
 import { findDefinition, isWrapped } from '../../plan/config/describe-config.ts';
@@ -125,8 +125,9 @@ function prepareHandler(
   return {
     handler: reporter.wrap(handler, queue.kind),
     ...deriveWorkerLimits(definition),
-    // `deriveWorkerLimits` gives no timeout for a job, so we use the longest one of the queue's jobs plus a margin.
-    ...(queue.kind === 'job' && { timeout: add(queue.timeout, seconds(5)) }),
+    // `deriveWorkerLimits` gives no timeout for a job, so we use the longest one of the queue's jobs. We add room for
+    // the handler's margin, and as much again for the claim, so that a job's own timeout comes first.
+    ...(queue.kind === 'job' && { timeout: add(queue.timeout, multiply(durations.margin, 2)) }),
   };
 }
 

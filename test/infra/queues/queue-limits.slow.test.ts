@@ -18,7 +18,7 @@ describe('the limits of a queue and its function', () => {
       batchSize: 10,
       maxReceiveCount: 1_000,
       retention: days(14),
-      margin: seconds(2),
+      margin: seconds(5),
     });
   });
 

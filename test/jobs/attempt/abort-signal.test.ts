@@ -86,7 +86,7 @@ describe('the reason of an attempt’s abort signal', () => {
   });
 
   it.each<[string, Parameters<typeof recordAbortReasons>]>([
-    ['the invocation is about to end', [(backend) => advanceClock(backend, seconds(58))]],
+    ['the invocation is about to end', [(backend) => advanceClock(backend, seconds(55))]],
     ['timeout has passed', [(backend) => advanceClock(backend, seconds(20)), seconds(20)]],
   ])('is deadline as soon as %s', async (_, args) => {
     const { reasons, abortEvents } = await recordAbortReasons(...args);
@@ -97,7 +97,7 @@ describe('the reason of an attempt’s abort signal', () => {
 
   it('stays the same if a second reason follows', async () => {
     const { reasons, abortEvents } = await recordAbortReasons((backend, job) => {
-      advanceClock(backend, seconds(58));
+      advanceClock(backend, seconds(55));
       return createJobs(backend).cancel(job, 'A1');
     });
 

@@ -419,7 +419,7 @@ describe('a handler that does not complete its job', () => {
   it('counts as failed if it stops after the abort signal', async () => {
     const backend = createTestBackend();
     const job = countJob(async (attempt) => {
-      advanceClock(backend, seconds(58));
+      advanceClock(backend, seconds(55));
       attempt.signal.throwIfAborted();
     });
     const record = await submitJob(backend, job);

@@ -90,6 +90,6 @@ describe('the limits of a job', () => {
       attempt.remaining(),
     );
 
-    expect(events).toMatchObject([{ data: minutes(15) - seconds(2) }]);
+    expect(events).toMatchObject([{ data: minutes(15) - seconds(5) }]);
   });
 });

@@ -148,7 +148,7 @@ describe('an upload that is running at the deadline', () => {
     const job = countJob(async (attempt) => {
       const source = (async function* () {
         yield 'a';
-        advanceClock(backend, seconds(58));
+        advanceClock(backend, seconds(55));
         expect(attempt.remaining()).toBe(0);
         yield 'b';
       })();
@@ -170,7 +170,7 @@ describe('an upload that is running at the deadline', () => {
     const job = countJob(async (attempt) => {
       const source = (async function* () {
         yield 'a';
-        advanceClock(backend, seconds(58));
+        advanceClock(backend, seconds(55));
         advanceClock(backend, seconds(1));
         yield 'b';
       })();
@@ -242,7 +242,7 @@ describe('a job message', () => {
 describe('the remaining time of an attempt', () => {
   it.each([
     ['its timeout, if that is shorter', seconds(20), [20, 15, 0]],
-    ['that of the invocation otherwise', minutes(15), [58, 53, 0]],
+    ['that of the invocation otherwise', minutes(15), [55, 50, 0]],
   ])('is %s', async (_, attempt, expected) => {
     const backend = createTestBackend();
     const seen: number[] = [];

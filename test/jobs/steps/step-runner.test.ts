@@ -57,7 +57,7 @@ describe('a step', () => {
 
   it('does not begin after the abort signal, and a job can outlast any number of invocations', async () => {
     const backend = createTestBackend();
-    const slow = vi.fn(() => backend.clock.sleep(seconds(58.5)));
+    const slow = vi.fn(() => backend.clock.sleep(seconds(55.5)));
     const code: Code = async (job) => {
       for (const name of ['a', 'b', 'c', 'd']) await job.step(name, slow);
     };

@@ -158,14 +158,14 @@ describe('a setting just beyond its limit', () => {
   });
 });
 
-it.each(['lambda', 'container'])('a margin takes a tenth of a short timeout, on %s', (runOn) => {
+it.each(['lambda', 'container'])('a margin takes a fifth of a short timeout, on %s', (runOn) => {
   const config = writeDefinitions({ queues: { orders: `runOn: '${runOn}', timeout: seconds(3)` } });
 
   const variables = new Lanekeeper(createStack(), 'Lanekeeper', { config }).workerEnvironment(
     'orders',
   );
 
-  expect(JSON.parse(String(variables['LANEKEEPER_FUNCTION']))).toMatchObject({ margin: 300 });
+  expect(JSON.parse(String(variables['LANEKEEPER_FUNCTION']))).toMatchObject({ margin: 600 });
 });
 
 /** A function must load, and a container must poll. The code of a queue must also get a message. */

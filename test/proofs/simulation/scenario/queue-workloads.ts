@@ -42,7 +42,7 @@ export function generateExhaustedBatch(pick: Picker): Workload {
   const target: FaultTarget = { at: 'commit', when: 'after' };
   return {
     actions: [idle(zero), send, send, pick.sendAction()],
-    faults: [delayFirstPoll, { kind: 'freeze', target, thawAt: seconds(pick.oneOf([58.5, 59])) }],
+    faults: [delayFirstPoll, { kind: 'freeze', target, thawAt: seconds(pick.oneOf([55.5, 56])) }],
   };
 }
 

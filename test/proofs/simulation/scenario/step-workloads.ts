@@ -135,7 +135,7 @@ export function generateLateSave(pick: Picker): Workload {
   const target: FaultTarget = { at: 'save', when: 'before', nth: pick.oneOf([1, 1, 1, 2, 3]) };
   return {
     actions: [submit, ...interventions],
-    faults: [{ kind: 'freeze', target, thawAt: seconds(pick.oneOf([55, 363, 480, 1_200])) }],
+    faults: [{ kind: 'freeze', target, thawAt: seconds(pick.oneOf([52, 363, 480, 1_200])) }],
   };
 }
 
