@@ -6,9 +6,16 @@ import type { Certificate } from './certificate.ts';
 /** A row in DynamoDB's JSON format. */
 type Item = Readonly<Record<string, object>>;
 
+interface AwsRequest {
+  /** The name of a DynamoDB or SQS operation, such as `PutItem`. It is empty for a request to S3. */
+  readonly operation: string;
+  readonly body: string;
+}
+
 export interface FakeAws extends Disposable {
   readonly endpoint: string;
-  countRequests(): number;
+  /** The requests that have arrived so far. */
+  readonly requests: readonly AwsRequest[];
 }
 
 /** The fields that a claim changes in a job's row. */
@@ -20,34 +27,58 @@ const claimFields: Item = {
 };
 
 /**
- * Starts a fake of DynamoDB and S3 that reports success at once, so that only the caller's time is measured.
+ * Starts a fake of DynamoDB, SQS and S3 that reports success immediately, so that only the caller's time is measured.
  *
- * It keeps the first row that is put, and responds to every update with that row as a running job.
+ * It keeps the first row that is put under each key, and responds to an update with that row as a running job.
  */
 export async function startFakeAws({ key, cert }: Certificate): Promise<FakeAws> {
-  let requestCount = 0;
-  let row: Item | undefined;
+  const requests: AwsRequest[] = [];
+  const rows = new Map<string, Item>();
   const server = createServer({ key, cert }, async (request, response) => {
-    requestCount += 1;
-    const body = await text(request);
-    // Only requests to DynamoDB have a target. A response of S3 needs nothing but an ETag.
-    const target = String(request.headers['x-amz-target'] ?? '');
-    if (target.endsWith('PutItem')) row ??= JSON.parse(body).Item;
+    // Reading fails if the caller's process ends in the middle of its request.
+    const body = await text(request).catch(() => undefined);
+    if (body === undefined) return;
+    // Only requests to DynamoDB and SQS have a target. A response of S3 needs nothing but an ETag.
+    const [, operation = ''] = String(request.headers['x-amz-target']).split('.');
+    requests.push({ operation, body });
     response.setHeader('etag', '"0"');
-    response.end(target === '' ? '' : JSON.stringify(buildDynamoResponse(target, body, row)));
+    response.end(operation === '' ? '' : JSON.stringify(handleRequest({ operation, body }, rows)));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return {
     endpoint: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    countRequests: () => requestCount,
+    requests,
     [Symbol.dispose]: () => void server.close(),
   };
 }
 
-function buildDynamoResponse(target: string, body: string, row: Item | undefined): object {
-  if (target.endsWith('GetItem')) return { Item: row };
-  if (!target.endsWith('UpdateItem')) return {};
-  return { Attributes: { ...row, ...claimFields, attemptId: findAttemptId(body) } };
+function handleRequest({ operation, body }: AwsRequest, rows: Map<string, Item>): object {
+  const input = JSON.parse(body);
+  // The libraries that we compare with have no attribute `pk`. They never read their rows, so they can share one.
+  const rowKey = (input.Key ?? input.Item)?.pk?.S ?? '';
+  const row = rows.get(rowKey);
+  switch (operation) {
+    case 'PutItem':
+      rows.set(rowKey, row ?? input.Item);
+      return {};
+    case 'GetItem':
+      return { Item: row };
+    case 'UpdateItem': {
+      if (row === undefined) return {};
+      // We keep the claim, because a worker reads its row during a long attempt, to check that it still owns the job.
+      const attemptId = findAttemptId(body);
+      if (attemptId) rows.set(rowKey, { ...row, ...claimFields, attemptId });
+      return { Attributes: rows.get(rowKey) };
+    }
+    case 'GetQueueUrl':
+      return { QueueUrl: `https://sqs.eu-west-1.amazonaws.com/1/${input.QueueName}` };
+    case 'GetQueueAttributes':
+      return { Attributes: { MessageRetentionPeriod: '1209600' } };
+    case 'ChangeMessageVisibilityBatch':
+      return { Successful: input.Entries };
+    default:
+      return {};
+  }
 }
 
 /** Finds the attempt id that an update sets. A worker recognizes its own claim by it. */

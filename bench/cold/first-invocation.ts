@@ -10,6 +10,7 @@ import { type Measurement, measureInterleaved, median, roundTo } from '../measur
 import { createBundle } from './bundle.ts';
 import { createCertificate } from './certificate.ts';
 import { type FakeAws, startFakeAws } from './fake-aws.ts';
+import { buildFunctionEnv } from './function-env.ts';
 import { greet } from './job.ts';
 
 const powertools = 'Powertools batch + idempotency';
@@ -46,28 +47,11 @@ export async function measureColdStarts(folder: string, rounds: number) {
   for (const [title, scenario] of Object.entries(scenarios)) {
     using aws = await startFakeAws(certificate);
     // The child processes inherit these variables.
-    Object.assign(process.env, buildFunctionEnv(aws.endpoint));
+    Object.assign(process.env, buildFunctionEnv(aws.endpoint, greet.name));
     process.env['EVENT'] = JSON.stringify(await submitJob(scenario));
     tables[title] = await compareHandlers(aws, folder, scenario, rounds);
   }
   return tables;
-}
-
-/** Builds the variables that Lambda and lanekeeper/infra would set. */
-function buildFunctionEnv(endpoint: string): Record<string, string> {
-  return {
-    NODE_OPTIONS: '--enable-source-maps',
-    AWS_ENDPOINT_URL: endpoint,
-    AWS_REGION: 'eu-west-1',
-    AWS_ACCESS_KEY_ID: 'bench',
-    AWS_SECRET_ACCESS_KEY: 'bench',
-    LANEKEEPER_TABLES: JSON.stringify({ jobs: 'jobs', messages: 'messages' }),
-    LANEKEEPER_BUCKET: 'results',
-    LANEKEEPER_TARGETS: JSON.stringify({
-      'job-greet': 'https://sqs.eu-west-1.amazonaws.com/1/greet.fifo',
-      'dead-letters': 'https://sqs.eu-west-1.amazonaws.com/1/dead.fifo',
-    }),
-  };
 }
 
 /** Submits a job and returns the event that its worker would receive. */
@@ -136,9 +120,9 @@ async function runProgram(
   aws: FakeAws,
   expectedRequests: number,
 ): Promise<ColdStart> {
-  const requestsBefore = aws.countRequests();
+  const requestsBefore = aws.requests.length;
   const { stdout } = await promisify(execFile)(process.execPath, [path]);
-  const requests = aws.countRequests() - requestsBefore;
+  const requests = aws.requests.length - requestsBefore;
   if (requests !== expectedRequests)
     throw new Error(
       `${path} sent ${requests} requests, but a fair comparison needs ${expectedRequests}`,
