@@ -155,6 +155,10 @@ const benchmarks = {
     `${node} bench/cold/main.ts`,
     roundsUsage,
   ),
+  deadline: choice(
+    "the time that is left when a handler hangs, with Lambda's share of a core",
+    `${node} bench/deadline/main.ts`,
+  ),
   latency: choice(
     'the time from a submission to its consumer',
     `${node} bench/latency/main.ts`,

@@ -32,6 +32,7 @@ jobs:
           # These only have to work. Their timings and files are thrown away.
           - npm run bench -- batch
           - npm run bench -- cold
+          - npm run bench -- deadline
           - npm run bench -- latency
           - npm run bench -- postgres
           - npm run bench -- worker
