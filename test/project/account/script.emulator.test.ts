@@ -63,6 +63,7 @@ describe('npm run test:aws on MiniStack', { timeout: 1_200_000 }, () => {
       expect.arrayContaining([
         'alarm-topic',
         'children',
+        'cold-timeout',
         'faults',
         'receive-count',
         'redrive',

@@ -54,6 +54,7 @@ const lanekeeper = new Lanekeeper(stack, 'Jobs', {
     fragile: small,
     family: small,
     orders: small,
+    stalled: small,
     listener: small,
   },
 });

@@ -170,3 +170,27 @@ export const orders = defineQueue({
     return done({ writes: [recordInLog(group, entry)] });
   },
 });
+
+/** This is long enough for the whole default margin of 5 seconds. */
+export const stalledTimeout = seconds(30);
+
+/**
+ * Its handler hangs at a message's first delivery. Only the check `cold-timeout` may send a message to this queue,
+ * because that check needs a process that has never handled one. The memory and the margin must keep their defaults.
+ */
+export const stalled = defineQueue({
+  name: 'stalled',
+  schema: v.null(),
+  timeout: stalledTimeout,
+  // A successful retry deletes the record of the timeout, so the retry must not come before the check has read it.
+  retry: { baseDelay: minutes(1) },
+  uses: [log],
+  async handle({ record }, { done }) {
+    if (record.attributes.ApproximateReceiveCount !== '1')
+      return done({ writes: [recordInLog('stalled', 'delivered again')] });
+    // A write to the table `log` would warm up the SDK, and so save lanekeeper time after the timeout.
+    // biome-ignore lint/suspicious/noConsole: the check looks for this line in the function's log.
+    console.log('The handler hangs.');
+    await new Promise(() => {});
+  },
+});

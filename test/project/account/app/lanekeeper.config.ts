@@ -7,11 +7,12 @@ import {
   orders,
   parent,
   scheduled,
+  stalled,
   task,
 } from './definitions.ts';
 
 export default defineConfig({
   jobs: [task, fragile, parent, child, scheduled, counter],
-  queues: [orders],
+  queues: [orders, stalled],
   consumers: [listener],
 });

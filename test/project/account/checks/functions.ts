@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { InvokeCommand } from '@aws-sdk/client-lambda';
-import { SendMessageBatchCommand } from '@aws-sdk/client-sqs';
-import { fragile, log } from '../app/definitions.ts';
-import { type Assumption, NotChecked, outlast } from '../assumption.ts';
-import { expectLog, runCli, submitGroup, waitForSuccess } from '../context.ts';
+import { SendMessageBatchCommand, SendMessageCommand } from '@aws-sdk/client-sqs';
+import { tables, targets } from '../../../../lib/core/resources/resources.ts';
+import { minutes } from '../../../../lib/index.ts';
+import { failureRowKey, parseFailureRow } from '../../../../lib/queues/failure-rows.ts';
+import { fragile, log, stalled, stalledTimeout } from '../app/definitions.ts';
+import { type Assumption, formatSeconds, NotChecked, outlast, waitFor } from '../assumption.ts';
+import { type Context, expectLog, runCli, submitGroup, waitForSuccess } from '../context.ts';
+import { readLogGroup } from '../logs.ts';
 
 export const functions: readonly Assumption[] = [
   {
@@ -88,4 +92,66 @@ export const functions: readonly Assumption[] = [
       return 'Each message was written once, in order.';
     },
   },
+  {
+    id: 'cold-timeout',
+    claim:
+      "The default margin, the time that lanekeeper reserves before Lambda's timeout, is long enough even in a new process with the default memory. If a `defineQueue` handler hangs there, lanekeeper records the failure as `timed-out` at the message's first delivery",
+    source:
+      'Our measurements with the share of a core that the Lambda developer guide gives in "Configure Lambda function memory"',
+    code: 'lib/batch/deadline.ts',
+    method:
+      'Sends one message to a queue whose function has never run, and whose handler hangs. Reports how much time was left',
+    // On an emulator, the other checks would compete with the function for the CPU.
+    phase: 'last',
+    async check(context) {
+      const { failing, failures } = await runStalledMessage(context);
+      const { hasHung, duration } = await readStalledLog(context);
+      // For example, Lambda may have throttled the first delivery.
+      if (!hasHung) throw new NotChecked("The message's first delivery didn't reach the handler.");
+      const ending =
+        duration < stalledTimeout
+          ? `The invocation ended with ${formatSeconds(stalledTimeout - duration)} left`
+          : 'Lambda killed the function at its timeout';
+      assert.ok(failing, `${ending}, before lanekeeper had recorded the handler's timeout.`);
+      const observed = `${ending}. lanekeeper had recorded ${failing.failure.code}, with a failure count of ${failures}.`;
+      assert.ok(failing.failure.code === 'timed-out' && failures === 1, observed);
+      return observed;
+    },
+  },
 ];
+
+/**
+ * Sends a message to the queue `stalled`, and returns the row in which lanekeeper records that message's failures. If
+ * the first delivery records nothing, this returns an empty row once the second delivery has succeeded.
+ */
+async function runStalledMessage({ backend, clients, resources, signal }: Context) {
+  const QueueUrl = resources.targets[targets.queue(stalled.name)] ?? '';
+  const ids = { MessageGroupId: 'stalled', MessageDeduplicationId: 'stalled' };
+  const { MessageId = '' } = await clients.sqs.send(
+    new SendMessageCommand({ QueueUrl, MessageBody: 'null', ...ids }),
+  );
+  const key = failureRowKey(QueueUrl.split('/').at(-1) ?? '', MessageId);
+  const { row } = await waitFor(signal, {
+    what: 'a recorded failure or a second delivery',
+    read: async () => ({
+      row: parseFailureRow(await backend.store.read(tables.messages, key)),
+      secondDelivery: await backend.store.read(log.name, { id: 'stalled' }),
+    }),
+    until: (seen) => seen.row.failing !== undefined || seen.secondDelivery !== undefined,
+    // A new mapping can take minutes to start, and the second delivery comes 3 minutes after the first.
+    timeout: minutes(10),
+  });
+  return row;
+}
+
+/** Waits for Lambda's report on the first invocation of the queue `stalled`, which includes its duration in ms. */
+async function readStalledLog({ clients, resources, signal }: Context) {
+  const group = resources.logGroups?.[targets.queue(stalled.name)] ?? '';
+  const report = /^REPORT .*?\sDuration: ([\d.]+) ms/m;
+  const text = await waitFor(signal, {
+    what: "Lambda's report in the function's log",
+    read: async () => (await readLogGroup(clients, group)).join('\n'),
+    until: (seen) => report.test(seen),
+  });
+  return { hasHung: text.includes('The handler hangs.'), duration: Number(report.exec(text)?.[1]) };
+}
