@@ -1,6 +1,6 @@
 // Advice that several errors share. People follow it literally, so each text includes the condition that makes it safe.
 
-/** Follows any advice to move work into a job, because a job inherits neither a message's group nor `poison`. */
+/** Follows advice to move work into a job, because a job inherits neither a message's group nor `poison`. */
 export const jobOrderAdvice = `If the order matters, give the job a "group", and set group.onFailure to 'block' if later work must wait for a failed job`;
 
 /** For two jobs, queues or consumers whose names collide. */

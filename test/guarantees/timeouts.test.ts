@@ -93,7 +93,7 @@ describe.each(['message', 'job'])('a %s', (kind) => {
       const message = expect.stringMatching(
         kind === 'job'
           ? /timeout.*steps.*remaining\(\).*retryLater/
-          : /^(?!.*retryLater).*timeout.*steps.* give the job a "group".* 'block'.* Later messages don't wait.* same group\.name/,
+          : /^(?!.*retryLater).*timeout.*steps.* can skip, reorder or repeat work.* read \S+#move-work-into-a-job/,
       );
 
       expect(await runUntilGivenUp(work, { maxAttempts: 1 })).toMatchObject({

@@ -1,5 +1,6 @@
 // Advice that the guides give in a sentence. Each test follows it, and also shows what happens otherwise.
 
+import { readFileSync } from 'node:fs';
 import middy from '@middy/core';
 import type { KinesisStreamEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
@@ -284,5 +285,16 @@ describe('a stream whose records "active" and "closed" arrive again after a fail
     await handler(event, contextWithoutDeadline);
 
     expect(partner.status).toBe(expected);
+  });
+});
+
+describe('the section to which the error of a timeout leads', () => {
+  it('warns of each way in which a job can skip, reorder or repeat work', () => {
+    const sections = readFileSync('docs/guides/process-a-queue.md', 'utf8').split('\n## ');
+    const section = sections.find((each) => each.startsWith('Move work into a job\n'));
+
+    expect(section).toContain('job key that identifies this one piece of work');
+    expect(section).toMatch(/give the job a `group`.* 'block'.* don't wait.* same `group\.name`/);
+    expect(section).toMatch(/failing messages and dead letters.* repeat the handler's charge/);
   });
 });
