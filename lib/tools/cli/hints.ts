@@ -38,7 +38,7 @@ export function suggestRetry(job: JobSummary, offers: readonly Offer[], command:
     };
   if (job.reason === 'retry')
     return { text: "To start the job's next attempt without its delay:", command };
-  // A plain retry acts without asking, so this is the last chance to warn the operator.
+  // A plain retry usually acts without asking, so this may be the last chance to warn the operator.
   return {
     text: `${warnOfRetry('the job')} To retry the job after you have fixed the cause:`,
     command,
