@@ -102,7 +102,10 @@ describe('an AWS service that sends to a QueueFunction', () => {
       /S3 can't send notifications to a FIFO queue\. Use a queue with fifo: false.* add a second queue.* deletes its messages/,
       bucket,
     ],
-    [/Set contentBasedDeduplication: true(?!.*fifo)/, rule],
+    [
+      /Set contentBasedDeduplication: true(?!.*fifo).* drops a body that repeats within 5 minutes.* event's id/,
+      rule,
+    ],
     [/the standard topic Test\/Topic.* add a second queue.* deletes its messages/, topic(false)],
   ])('is refused if nothing would arrive: %s', (message, connect) => {
     expect(() => synthesize(connect)).toThrow(message);
