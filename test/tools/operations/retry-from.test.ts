@@ -168,7 +168,9 @@ describe.each(['child', 'step beside the child'])('a parent whose %s has failed'
 
     await expect(jobs.retry(payroll, 'may', { from: 'collect' })).rejects.toMatchObject({
       code: 'step-started-jobs',
-      message: expect.stringContaining('step "salaries"'),
+      message: expect.stringMatching(
+        /step "salaries".* "force".* ignores any new or changed requests.* only if no job's work was undone, the old requests are still right and complete, and every step that starts jobs has the same name in every run/,
+      ),
     });
     await jobs.retry(payroll, 'may', { from: 'collect', force: true });
 
