@@ -1,5 +1,11 @@
 // Our SQL functions run with the role of the migrations, which the app's role must not get through them.
-import { expect, it } from 'vitest';
+import pg from 'pg';
+import { expect, it, onTestFinished } from 'vitest';
+import * as z from 'zod';
+import { onAws } from '../../lib/aws/index.ts';
+import { defineJob } from '../../lib/index.ts';
+import { createPostgres, fromPg } from '../../lib/postgres/index.ts';
+import { startOperator } from '../tools/cli/on-call.ts';
 import { createDatabase } from './support/database.ts';
 import { runSql } from './support/server.ts';
 import { shopSchema } from './support/shop.ts';
@@ -35,4 +41,29 @@ it("lets no other function take the caller's types or search path", async () => 
   ]);
   for (const { proname, proconfig } of rows)
     expect(proconfig, proname).toContain('search_path=pg_catalog, pg_temp');
+});
+
+it('shows the missing grants of a role so that they can be copied from a terminal', async () => {
+  const { name, url, pool } = await createDatabase(shopSchema);
+  await pool.query(`create role ${name} login`);
+  const appPool = new pg.Pool({ connectionString: url.replace('postgres@', `${name}@`) });
+  onTestFinished(() => appPool.end());
+  const postgres = createPostgres({ connect: () => fromPg(appPool) }, onAws());
+  const book = defineJob({
+    name: 'book',
+    input: z.null(),
+    uses: [postgres],
+    run: (job) => postgres.step(job, 'book', async () => {}),
+  });
+  const { local, settle, paste } = startOperator({ postgres, jobs: [book] });
+  await local.jobs.submit(book, { key: 'a', input: null });
+  await settle();
+
+  const { stdout } = await paste('lanekeeper jobs show book a');
+  const grants = new Set(stdout.match(/(?<=")grant [^"]+/g));
+  for (const grant of grants) await pool.query(grant.replace('ROLE', name));
+  await paste('lanekeeper jobs retry book a');
+
+  expect(grants.size).toBe(2);
+  expect(await local.jobs.get(book, 'a')).toMatchObject({ status: 'succeeded' });
 });
