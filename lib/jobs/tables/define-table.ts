@@ -7,7 +7,7 @@ import {
   type ResolvedTable,
 } from '../../core/ports/table.ts';
 import { tables } from '../../core/resources/resources.ts';
-import { checkSettingNames } from '../../core/setting-names.ts';
+import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import type { RowScalar, RowSet } from '../../core/values/dynamodb-json.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { isSchema, type Schema } from '../../core/values/schema.ts';
@@ -184,7 +184,7 @@ export type KeyOf<T, Part extends 'pk' | 'sk' = 'pk' | 'sk'> = T extends Table
 
 export const isTable = (value: unknown): value is Table => toFields(value)['kind'] === 'table';
 
-const settingNames = {
+const settingNames: SettingNames<Parameters<typeof defineTable>[0]> = {
   name: true,
   item: true,
   partitionKey: true,
