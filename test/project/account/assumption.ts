@@ -11,8 +11,8 @@ export interface Assumption {
   readonly claim: string;
   /** Why we believe it. */
   readonly source: string;
-  /** The file that relies on it. */
-  readonly code: string;
+  /** The file or files that rely on it. */
+  readonly code: string | readonly string[];
   /** What the check does, or why there is none. */
   readonly method: string;
   /** Most checks run at the same time. These run alone, before or after the others. `logs` comes at the very end. */

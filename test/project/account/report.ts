@@ -64,7 +64,7 @@ function formatResult(result: Result): string {
     `- **${id}**: ${claim}.`,
     `  - Observed: ${toLine(result.observed)}`,
     ...(difference ? [`  - Known difference: ${difference}.`] : []),
-    `  - Relied on by: \`${code}\``,
+    `  - Relied on by: \`${[code].flat().join('`, `')}\``,
   ].join('\n');
 }
 

@@ -24,7 +24,7 @@ it('lists every assumption about AWS as its check describes it', async () => {
   await expect(`${handWritten}${marker}\n\n${lists.join('\n')}`).toMatchFileSnapshot(
     `../../../${page}`,
   );
-  expect(assumptions.map(({ code }) => code).filter((code) => !existsSync(code))).toEqual([]);
+  expect(assumptions.flatMap(({ code }) => code).filter((code) => !existsSync(code))).toEqual([]);
   expect(assumptions.map(({ id }) => id)).toEqual(
     expect.arrayContaining(Object.keys(confirmations)),
   );

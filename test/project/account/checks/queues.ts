@@ -122,7 +122,7 @@ export const queues: readonly Assumption[] = [
     claim:
       "If the first message of a group becomes visible while the messages behind it are still hidden, SQS delivers the first message alone. When lanekeeper delays a failed message, it hides the later messages a few seconds longer than the failed one. The retry then doesn't raise their receive counts, which would bring them closer to the dead-letter queue. No guarantee depends on this assumption",
     source: 'SQS developer guide, "FIFO queue delivery logic", which does not describe this case',
-    code: 'lib/batch/visibility.ts',
+    code: ['lib/batch/visibility.ts', 'lib/worker/run-group.ts'],
     method: 'Receives three messages of a group, makes only the first visible, and receives again',
     async check(context) {
       const { sqs } = context.clients;
