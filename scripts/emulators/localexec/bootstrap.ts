@@ -31,6 +31,7 @@ for (const stream of [process.stdout, process.stderr]) Object(stream)._handle.se
 
 await serveRuntimeApi();
 const handler = await loadHandler().catch((error: unknown) => {
+  console.error(error);
   respond({ kind: 'failed', error: toLambdaError(error) });
   process.exit(1);
 });

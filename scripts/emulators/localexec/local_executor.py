@@ -13,7 +13,6 @@ import subprocess
 import threading
 import time
 
-from localstack.services.lambda_.invocation.executor_endpoint import StatusErrorException
 from localstack.services.lambda_.invocation.lambda_models import InvocationResult
 from localstack.services.lambda_.invocation.plugins import RuntimeExecutorPlugin
 from localstack.services.lambda_.invocation.runtime_executor import RuntimeExecutor
@@ -105,6 +104,7 @@ class LocalExecutor(RuntimeExecutor):
     def __init__(self, id, function_version):
         super().__init__(id, function_version)
         self.sandbox = None
+        self.load_error = None
         self.env = {}
         self.log_lines = []
         self.reported_lines = 0
@@ -125,19 +125,22 @@ class LocalExecutor(RuntimeExecutor):
         self._load()
 
     def _load(self):
-        """Starts a process, as Lambda does for the first invocation and after one that ended its process."""
+        """Starts a process, as Lambda does for the first invocation and after one that ended its process.
+
+        If the function doesn't load, this keeps the error for `invoke` to return. Raising the error would lose the log,
+        because LocalStack sends a log to CloudWatch only when `invoke` returns a result.
+        """
         self.sandbox = Sandbox(self.env["LAMBDA_TASK_ROOT"], self.env, self.log_lines)
         response = self.sandbox.receive(INIT_SECONDS)
         if response["kind"] == "ready":
             return
         self.stop()
-        error = response.get("error") or {
+        message = f"the function did not load: {response['kind']}"
+        self.log_lines.append(message + "\n")
+        self.load_error = response.get("error") or {
             "errorType": "Runtime.ExitError",
-            "errorMessage": f"the function did not load: {response['kind']}",
+            "errorMessage": message,
         }
-        raise StatusErrorException(
-            "Environment startup failed", payload=json.dumps(error).encode()
-        )
 
     def stop(self):
         if self.sandbox is not None:
@@ -146,7 +149,8 @@ class LocalExecutor(RuntimeExecutor):
 
     def invoke(self, payload):
         with self.lock:
-            if self.sandbox is None or not self.sandbox.is_alive:
+            is_running = self.sandbox is not None and self.sandbox.is_alive
+            if not is_running and self.load_error is None:
                 self._load()
             start = time.time()
             is_error, body = self._run_invocation(payload)
@@ -163,6 +167,9 @@ class LocalExecutor(RuntimeExecutor):
 
     def _run_invocation(self, payload):
         """Returns whether the invocation failed, and the body of its response."""
+        if self.load_error is not None:
+            error, self.load_error = self.load_error, None
+            return True, json.dumps(error)
         request, seconds = payload["invoke-id"], self.function_version.config.timeout
         self.sandbox.send(
             {
