@@ -114,11 +114,12 @@ describe('"Check that an answer belongs to its question"', () => {
 
 describe('"Handle a notification that came too late"', () => {
   async function startBooking(...edits: readonly Edit[]) {
-    const { booking, latePayments } = loadExample<{ booking: Job; latePayments: Consumer }>(
-      'late-payments.ts',
-      { edits },
-    );
-    const { local, operate } = startShop([booking], [latePayments]);
+    const { booking, refundPayment, latePayments } = loadExample<{
+      booking: Job;
+      refundPayment: Job;
+      latePayments: Consumer;
+    }>('late-payments.ts', { edits });
+    const { local, operate } = startShop([booking, refundPayment], [latePayments]);
     const partner = startPartner();
     await local.jobs.submit(booking, { key: 'a', input: { seat: '7A' } });
     return {
@@ -155,7 +156,7 @@ describe('"Handle a notification that came too late"', () => {
 
       await operate(`jobs ${action} booking a --reason request`);
 
-      expect(listRefunded()).toEqual(['before', 'after']);
+      expect(listRefunded().toSorted()).toEqual(['after', 'before']);
     },
   );
 

@@ -84,11 +84,13 @@ describe('"Replace a job"', () => {
 });
 
 /** The payment `late` arrives while the booking `a` releases its seat, so the booking fails and the consumer refunds. */
-async function refundLatePayment() {
+async function refundLatePayment(...changes: readonly Edit[]) {
   const load = (...edits: readonly Edit[]) =>
-    loadExample<{ booking: Job; latePayments: Consumer }>('late-payments.ts', { edits });
-  const { booking, latePayments } = load();
-  const shop = startShop([booking], [latePayments]);
+    loadExample<{ booking: Job; refundPayment: Job; latePayments: Consumer }>('late-payments.ts', {
+      edits: [...changes, ...edits],
+    });
+  const { booking, refundPayment, latePayments } = load();
+  const shop = startShop([booking, refundPayment], [latePayments]);
   const { jobs, clock, faults } = shop.local;
   const partner = startPartner();
   async function pay(key: string, id: string): Promise<void> {
@@ -196,8 +198,11 @@ describe.each([
     expect(partner.list('refunds')).toHaveLength(refunds);
   });
 
-  it('after a refund by the consumer', async () => {
-    const { deploy, operate, partner, loadConsumerThatSkips } = await refundLatePayment();
+  it('after a refund by a consumer that calls the provider itself', async () => {
+    const { deploy, operate, partner, loadConsumerThatSkips } = await refundLatePayment([
+      /jobs\.submit\(refundPayment.*/,
+      "post('refunds', { paymentId: id }, { idempotencyKey: id, signal: new AbortController().signal });",
+    ]);
     if (forgets) partner.forgetKeys();
 
     if (skips) deploy(loadConsumerThatSkips());

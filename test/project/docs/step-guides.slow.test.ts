@@ -296,12 +296,17 @@ describe('"Wait for a person"', () => {
     expect(listPaths(requests)).toBe(paths);
   });
 
-  it('refunds a payment that arrives while the seat is released, with one key however often the job ends', async () => {
-    const { booking, latePayments } = loadExample<{ booking: Job; latePayments: Consumer }>(
-      'late-payments.ts',
-    );
+  it('refunds a payment that arrives while the seat is released, only once however often the job ends', async () => {
+    const { booking, refundPayment, latePayments } = loadExample<{
+      booking: Job;
+      refundPayment: Job;
+      latePayments: Consumer;
+    }>('late-payments.ts');
     const requests = fakePartner(200, 200, 200);
-    await using local = await startLocal({ jobs: [booking], consumers: [latePayments] });
+    await using local = await startLocal({
+      jobs: [booking, refundPayment],
+      consumers: [latePayments],
+    });
     const worker = local.faults.freeze({ at: 'save', when: 'after' });
     await local.jobs.submit(booking, { key: 'a', input: { seat: '7A' } });
     await local.clock.advance(seconds(902));
@@ -316,8 +321,29 @@ describe('"Wait for a person"', () => {
     await local.jobs.cancel(booking, 'a');
     await local.runUntilIdle();
 
-    expect(listPaths(requests)).toBe('releases refunds refunds');
-    expect(requests.slice(1).map(({ key }) => key)).toEqual(['refund-p-1', 'refund-p-1']);
+    expect(listPaths(requests)).toBe('releases refunds');
+  });
+
+  it("doesn't repeat the refund of one payment while the refund of another payment fails", async () => {
+    const { booking, refundPayment, latePayments } = loadExample<{
+      booking: Job;
+      refundPayment: Job;
+      latePayments: Consumer;
+    }>('late-payments.ts');
+    const requests = fakePartner(200, 503, 200, 200);
+    await using local = await startLocal({
+      jobs: [booking, refundPayment],
+      consumers: [latePayments],
+    });
+    await local.jobs.submit(booking, { key: 'a', input: { seat: '7A' } });
+
+    for (const id of ['p-1', 'p-2', 'p-3'])
+      await local.jobs.notify(booking, 'a', { name: 'payment', id, data: { cents: 5 } } as never);
+    await local.runUntilIdle();
+
+    const [succeeded, failed, ...retries] = requests.map(({ key }) => key);
+    expect(failed).not.toBe(succeeded);
+    expect(retries).toEqual([failed]);
   });
 });
 
