@@ -61,7 +61,7 @@ it('shows the missing grants of a role so that they can be copied from a termina
 
   const { stdout } = await paste('lanekeeper jobs show book a');
   const grants = new Set(stdout.match(/(?<=")grant [^"]+/g));
-  for (const grant of grants) await pool.query(grant.replace('ROLE', name));
+  await pool.query([...grants].join('\n').replaceAll('ROLE', name));
   await paste('lanekeeper jobs retry book a');
 
   expect(grants.size).toBe(2);
