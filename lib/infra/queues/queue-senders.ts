@@ -125,7 +125,7 @@ function listFifoRules(queue: sqs.IQueue): Rule[] {
     },
     {
       holds: !(needsDeduplicationId && services.includes(eventBridge)),
-      message: `an EventBridge rule sends to ${queue.node.path}, but sets no deduplication id, so SQS would refuse every event. Set contentBasedDeduplication: true in your stack. With runOn: 'container', set it on the queue's node.defaultChild. SQS then drops a body that repeats within 5 minutes, so if the rule builds its own message, include the event's id`,
+      message: `an EventBridge rule sends to ${queue.node.path}, but sets no deduplication id, so SQS would refuse every event. Set contentBasedDeduplication: true in your stack. With runOn: 'container', set it on the queue's node.defaultChild. SQS then drops a body that repeats within 5 minutes, so unless the rule sends the whole event, put the event's id into the body`,
     },
     ...listSubscribedTopics(queue).map((topic) => ({
       // CDK can't always tell the type of an imported topic, so we refuse only a topic that is certainly standard.
