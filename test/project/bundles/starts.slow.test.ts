@@ -115,7 +115,7 @@ describe('a setting just beyond its limit', () => {
     [
       'queue',
       'retry: { maxAttempts: 1000 }',
-      `this setting into a job.* job key must identify this one piece of work.* give the job a "group".* 'block'`,
+      `this setting into a job.* job key must identify this one piece of work.* give the job a "group".* 'block'.* First read .*#move-work-into-a-job`,
     ],
     [
       'consumer',

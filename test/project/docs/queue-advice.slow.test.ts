@@ -295,6 +295,6 @@ describe('the section to which the error of a timeout leads', () => {
 
     expect(section).toContain('job key that identifies this one piece of work');
     expect(section).toMatch(/give the job a `group`.* 'block'.* don't wait.* same `group\.name`/);
-    expect(section).toMatch(/failing messages and dead letters.* repeat the handler's charge/);
+    expect(section).toMatch(/repeat the handler's charge.* pause.* failing messages, dead letters/);
   });
 });
