@@ -294,6 +294,7 @@ describe('the section to which the error of a timeout leads', () => {
     const section = sections.find((each) => each.startsWith('Move work into a job\n'));
 
     expect(section).toContain('job key that identifies this one piece of work');
+    expect(section).toMatch(/don't copy the handler's `retry`.* outlast an idempotency key/);
     expect(section).toMatch(/give the job a `group`.* 'block'.* don't wait.* same `group\.name`/);
     expect(section).toMatch(/repeat the handler's charge.* pause.* failing messages, dead letters/);
   });
