@@ -22,12 +22,14 @@ export function adviseOnRepair(job: JobRow): readonly Text[] {
     job.parent && warnOfCompensation('the job'),
     ...(hasFailedChildren ? adviceOnChildren : []),
     ...adviseOnRetry(job, hasFailedChildren),
-    // `groupLock` means that the job still blocks its group, so that no newer job can run before it.
-    job.group !== undefined &&
-      !job.groupLock &&
+    losesPlaceInGroup(job) &&
       say`A retry moves the job to the end of its group, so it can overwrite the work of newer jobs with older data.`,
   );
 }
+
+/** Whether a retry moves a failed job to the end of its group. A job with `groupLock` is still the group's first. */
+export const losesPlaceInGroup = (job: JobRow): boolean =>
+  job.group !== undefined && !job.groupLock;
 
 /** The warning that an operator must read before a retry of one failed child job, or of many. */
 export const warnOfCompensation = (subject: 'the job' | 'a job'): Text =>
