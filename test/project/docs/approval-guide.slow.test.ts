@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { type Consumer, days, hours, type Job, minutes, seconds } from '../../../lib/index.ts';
+import { days, hours, type Job, minutes, seconds } from '../../../lib/index.ts';
 import { type Edit, loadExample } from './examples.ts';
-import { startPartner, startShop } from './repairs.ts';
+import { loadLatePayments, startPartner, startShop } from './repairs.ts';
 
 /** Asks for a refund of 10 cents. The bank refuses to pay until the first retry. */
 async function startRefund(...edits: readonly Edit[]) {
@@ -114,11 +114,7 @@ describe('"Check that an answer belongs to its question"', () => {
 
 describe('"Handle a notification that came too late"', () => {
   async function startBooking(...edits: readonly Edit[]) {
-    const { booking, refundPayment, latePayments } = loadExample<{
-      booking: Job;
-      refundPayment: Job;
-      latePayments: Consumer;
-    }>('late-payments.ts', { edits });
+    const { booking, refundPayment, latePayments } = loadLatePayments(...edits);
     const { local, operate } = startShop([booking, refundPayment], [latePayments]);
     const partner = startPartner();
     await local.jobs.submit(booking, { key: 'a', input: { seat: '7A' } });

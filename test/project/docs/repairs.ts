@@ -61,6 +61,11 @@ export const once = { paid: 1, shipped: 1 };
 export const loadPurchase = (...edits: readonly Edit[]): Job =>
   loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edits }).purchase;
 
+export const loadLatePayments = (...edits: readonly Edit[]) =>
+  loadExample<{ booking: Job; refundPayment: Job; latePayments: Consumer }>('late-payments.ts', {
+    edits,
+  });
+
 export const loadCleanUp = (...edits: readonly Edit[]): Consumer =>
   loadExample<{ cleanUp: Consumer }>('clean-up.ts', { edits }).cleanUp;
 

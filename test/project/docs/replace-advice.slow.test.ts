@@ -2,13 +2,14 @@
 // is named after a heading of that page, except the last, which follows the runbook.
 
 import { describe, expect, it } from 'vitest';
-import { type Consumer, days, hours, type Job, minutes, seconds } from '../../../lib/index.ts';
+import { days, hours, type Job, minutes, seconds } from '../../../lib/index.ts';
 import { type Edit, loadExample } from './examples.ts';
 import {
   cancel,
   failOrder,
   faults,
   loadCleanUpThatSkips,
+  loadLatePayments,
   loadPurchase,
   once,
   order,
@@ -85,10 +86,7 @@ describe('"Replace a job"', () => {
 
 /** The payment `late` arrives while the booking `a` releases its seat, so the booking fails and the consumer refunds. */
 async function refundLatePayment(...changes: readonly Edit[]) {
-  const load = (...edits: readonly Edit[]) =>
-    loadExample<{ booking: Job; refundPayment: Job; latePayments: Consumer }>('late-payments.ts', {
-      edits: [...changes, ...edits],
-    });
+  const load = (...edits: readonly Edit[]) => loadLatePayments(...changes, ...edits);
   const { booking, refundPayment, latePayments } = load();
   const shop = startShop([booking, refundPayment], [latePayments]);
   const { jobs, clock, faults } = shop.local;

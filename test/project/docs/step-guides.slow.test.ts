@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 import {
-  type Consumer,
   days,
   defineJob,
   type Failure,
@@ -22,7 +21,7 @@ import {
   type Reply,
   repeat,
 } from './examples.ts';
-import { loadCleanUp, loadPurchase } from './repairs.ts';
+import { loadCleanUp, loadLatePayments, loadPurchase } from './repairs.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
 
@@ -297,11 +296,7 @@ describe('"Wait for a person"', () => {
   });
 
   it('refunds a payment that arrives while the seat is released, only once however often the job ends', async () => {
-    const { booking, refundPayment, latePayments } = loadExample<{
-      booking: Job;
-      refundPayment: Job;
-      latePayments: Consumer;
-    }>('late-payments.ts');
+    const { booking, refundPayment, latePayments } = loadLatePayments();
     const requests = fakePartner(200, 200, 200);
     await using local = await startLocal({
       jobs: [booking, refundPayment],
@@ -325,11 +320,7 @@ describe('"Wait for a person"', () => {
   });
 
   it("doesn't repeat the refund of one payment while the refund of another payment fails", async () => {
-    const { booking, refundPayment, latePayments } = loadExample<{
-      booking: Job;
-      refundPayment: Job;
-      latePayments: Consumer;
-    }>('late-payments.ts');
+    const { booking, refundPayment, latePayments } = loadLatePayments();
     const requests = fakePartner(200, 503, 200, 200);
     await using local = await startLocal({
       jobs: [booking, refundPayment],
