@@ -26,7 +26,9 @@ async function retryOldAddress(onFailure: 'block' | 'continue', answer?: string,
   return { code, stderr, address: world.address, questions: ask?.mock.calls.length };
 }
 
-const stderr = expect.stringMatching(/end of the group ada, so it can overwrite the work of newer/);
+const stderr = expect.stringMatching(
+  /end of the group ada, so it can overwrite the work of newer.*runs again with the same input/s,
+);
 
 it('asks before a retry only if the job would move to the end of its group', async () => {
   const refused = await retryOldAddress('continue', 'n');
