@@ -66,7 +66,8 @@ export function extractContract(settings: object): Contract {
       `defineJob got the declaration of job "${name}" without its code. Pass { run } as the second argument`,
     );
   checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, ...codeNames });
-  return checkContract({ name, input, group, limit, notifications });
+  const contract: Required<Omit<Contract, 'output'>> = { name, input, group, limit, notifications };
+  return checkContract(contract);
 }
 
 /** Checks the argument of `declareJob`, or the contract that `extractContract` has picked out. */
