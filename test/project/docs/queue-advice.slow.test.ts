@@ -296,7 +296,7 @@ describe('the section to which the error of a timeout leads', () => {
     expect(section).toContain('job key that identifies this one piece of work');
     expect(section).toMatch(/don't copy the handler's `retry`.* outlast an idempotency key/);
     expect(section).toMatch(/give the job a `group`.* 'block'.* don't wait.* same `group\.name`/);
-    expect(section).toMatch(/repeat the handler's charge.* failing messages, dead letters/);
+    expect(section).toMatch(/repeat the handler's charge.* pause.* failing messages, dead letters/);
     expect(section).toMatch(/queues pause NAME`, wait out the queue's `timeout`, and look up/);
     expect(section).toContain("send that step's `idempotencyKey`");
   });
