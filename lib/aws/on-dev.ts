@@ -8,6 +8,7 @@
 import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { environmentVariables, targets } from '../core/resources/resources.ts';
+import { cacheSuccess } from './cache.ts';
 import type { DevPorts } from './dev-client/ports.ts';
 import type { AwsSettings } from './settings.ts';
 
@@ -21,13 +22,10 @@ export function onDev(
   settings: AwsSettings,
 ): Omit<Backend, 'clock' | 'random' | 'observe'> {
   checkDevUrl(url);
-  let ports: Promise<DevPorts> | undefined;
-  const load = () => {
-    ports ??= importClient().then(({ openDevPorts }) =>
-      openDevPorts(url, settings.targets?.[targets.deadLetters]),
-    );
-    return ports;
-  };
+  const load = cacheSuccess<DevPorts>(async () => {
+    const { openDevPorts } = await importClient();
+    return openDevPorts(url, settings.targets?.[targets.deadLetters]);
+  });
   // `knows` says whether a table or a message's destination exists. We always say yes, because the server can add more
   // of them whenever it reloads the user's code. If one is really missing, the request that uses it fails.
   const knows = () => true;
