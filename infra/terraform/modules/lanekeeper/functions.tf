@@ -10,7 +10,7 @@ module "function" {
   name             = "${var.name}-${each.key}"
   source_dir       = "${var.build_dir}/${each.key}"
   timeout          = each.value.timeoutSeconds
-  memory_size      = each.value.memorySize
+  memory_size      = coalesce(try(var.functions[each.key].memory_size, null), each.value.memorySize)
   allows_recursion = each.value.allowsRecursion
 
   environment = merge(

@@ -36,16 +36,22 @@ variable "targets" {
 }
 
 variable "functions" {
-  description = "Additions to single functions, by an id such as job-export, consumer-catalogue or queue-orders."
+  description = "Additions to single functions, by an id such as job-export, consumer-catalogue or queue-orders. Only a built-in function, such as relay or postgres, accepts memory_size, in MB."
   type = map(object({
     environment     = optional(map(string), {})
     statements      = optional(list(object({ Action = list(string), Resource = list(string) })), [])
     max_concurrency = optional(number)
+    memory_size     = optional(number)
   }))
   default = {}
 
   validation {
     condition     = length(setsubtract(keys(var.functions), keys(local.manifest.functions))) == 0
     error_message = "There is no function ${join(", ", setsubtract(keys(var.functions), keys(local.manifest.functions)))}. Use one of: ${join(", ", keys(local.manifest.functions))}."
+  }
+
+  validation {
+    condition     = alltrue([for id, function in var.functions : function.memory_size == null if can(regex("^(job|queue|consumer)-", id))])
+    error_message = "The memory of ${join(", ", [for id, function in var.functions : id if function.memory_size != null && can(regex("^(job|queue|consumer)-", id))])} belongs in the definition of the job, queue or consumer. Remove memory_size here, set memorySize there, and run `lanekeeper build` again."
   }
 }
