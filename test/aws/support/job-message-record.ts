@@ -1,3 +1,4 @@
+import { Coalescer } from '../../../lib/core/coalescer.ts';
 import type { JobId } from '../../../lib/core/ids.ts';
 import type { SendResult } from '../../../lib/core/ports/sender.ts';
 import type { Backend, JobView } from '../../../lib/index.ts';
@@ -5,7 +6,6 @@ import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { createJobMessage } from '../../../lib/jobs/engine/messages.ts';
 import { reconcileJob } from '../../../lib/jobs/outbox/reconcile-job.ts';
 import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
-import { SlotAssigner } from '../../../lib/jobs/semaphores/slot-assigner.ts';
 import { createRecord } from '../../support/backend.ts';
 
 /** Reads a job's row, and builds the SQS record of its newest job message. */
@@ -23,9 +23,9 @@ export async function reconcileStoredJob(
   result: SendResult = { kind: 'sent' },
 ): Promise<JobId> {
   const engine = { ...createEngine(backend), observe() {}, send: async () => result };
-  const slotAssigner = new SlotAssigner(engine);
+  const coalescer = new Coalescer<boolean>();
   const job = await readJobRow(backend.store, id);
   if (job === undefined) throw new Error(`job ${id} does not exist`);
-  await reconcileJob({ ...engine, caller: 'relay', slotAssigner, hasTimeLeft: () => true }, job);
+  await reconcileJob({ ...engine, caller: 'relay', coalescer, hasTimeLeft: () => true }, job);
   return id;
 }

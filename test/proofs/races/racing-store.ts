@@ -29,8 +29,11 @@ export class RacingStore implements Store {
   readonly #store: MemoryStore;
   #delay: { readonly filter: WriteFilter; readonly action: Action } | undefined;
   #duringQuery: Action | undefined;
+  #beforeAnswer: Action | undefined;
   #isHidden: WriteFilter | undefined;
   #hiddenRows: readonly HeldRow[] = [];
+  /** How many rows all queries have read. */
+  queriedRows = 0;
 
   constructor(store: MemoryStore) {
     this.#store = store;
@@ -46,6 +49,11 @@ export class RacingStore implements Store {
     this.#duringQuery = action;
   }
 
+  /** Lets the next query read its rows, and holds back its answer until the action has finished. */
+  beforeNextAnswer(action: Action): void {
+    this.#beforeAnswer = action;
+  }
+
   /** The next transaction with such writes commits, but their rows stay as they were until {@link reveal}. */
   hide(filter: WriteFilter): void {
     this.#isHidden = filter;
@@ -59,7 +67,7 @@ export class RacingStore implements Store {
 
   /** Whether a planned race has not happened, so that the test shows nothing. */
   get hasUnusedPlan(): boolean {
-    return Boolean(this.#delay ?? this.#duringQuery ?? this.#isHidden);
+    return Boolean(this.#delay ?? this.#duringQuery ?? this.#beforeAnswer ?? this.#isHidden);
   }
 
   readonly knows: Store['knows'] = (table) => this.#store.knows(table);
@@ -92,6 +100,10 @@ export class RacingStore implements Store {
   async #readAll(table: string, query: RowQuery): Promise<readonly Row[]> {
     const rows: Row[] = [];
     for await (const row of this.#store.query(table, query)) rows.push(row);
+    this.queriedRows += rows.length;
+    const action = this.#beforeAnswer;
+    this.#beforeAnswer = undefined;
+    await action?.();
     return rows;
   }
 

@@ -1,5 +1,4 @@
 import { setImmediate } from 'node:timers/promises';
-import type { DynamoDBStreamEvent } from 'aws-lambda';
 import type { OutgoingMessage, SendResult } from '../../../lib/core/ports/sender.ts';
 import { tables, targets } from '../../../lib/core/resources/resources.ts';
 import { addDuration, zero } from '../../../lib/core/time.ts';
@@ -90,16 +89,16 @@ export class Stage {
     return this.#base.store.rawRows(tables.jobs).filter(({ pk }) => String(pk).startsWith(prefix));
   }
 
-  /** Gives the relay a stream record for the job's last change. */
-  async relay(key: string): Promise<void> {
-    const job = this.job(key);
-    if (job === undefined) throw new Error(`job "${key}" has no visible row`);
-    this.#reported.add(formatChange(job));
-    const NewImage = { needsRelay: { BOOL: true }, version: { N: String(job.version) } };
-    const batch: DynamoDBStreamEvent = {
-      Records: [{ dynamodb: { Keys: { pk: { S: `job#${job.id}` } }, NewImage } }],
-    };
-    await relayHandler(this.backend())(batch, createContext(this.#base));
+  /** Gives one invocation of the relay a stream record for the last change of each job. */
+  async relay(...keys: readonly string[]): Promise<void> {
+    const Records = keys.map((key) => {
+      const job = this.job(key);
+      if (job === undefined) throw new Error(`job "${key}" has no visible row`);
+      this.#reported.add(formatChange(job));
+      const NewImage = { needsRelay: { BOOL: true }, version: { N: String(job.version) } };
+      return { dynamodb: { Keys: { pk: { S: `job#${job.id}` } }, NewImage } };
+    });
+    await relayHandler(this.backend())({ Records }, createContext(this.#base));
   }
 
   /** Gives a worker the job messages of one job, or of all jobs, until none is left. */

@@ -1,5 +1,5 @@
-import type { Engine } from '../engine/engine.ts';
-import type { SlotAssigner } from './slot-assigner.ts';
+import type { Coalescer } from '../../core/coalescer.ts';
+import type { Engine } from './engine.ts';
 
 /**
  * One invocation of a built-in function that does the pending work of jobs: the *relay*, which reads the table's
@@ -7,7 +7,8 @@ import type { SlotAssigner } from './slot-assigner.ts';
  */
 export interface ReconcileContext extends Engine {
   readonly caller: 'relay' | 'timer';
-  readonly slotAssigner: SlotAssigner;
+  /** Lets jobs share the work on a semaphore or a parent. The work returns false if it must be tried again later. */
+  readonly coalescer: Coalescer<boolean>;
   /** Work that can be long, such as cancelling many children, stops when this is false. */
   hasTimeLeft(): boolean;
 }
