@@ -27,3 +27,9 @@ export function countLeading<Item>(items: readonly Item[], holds: (item: Item) =
   }
   return low;
 }
+
+/** Returns a copy of the list in a random order. */
+export function shuffle<Item>(items: readonly Item[], random: { fraction(): number }): Item[] {
+  const drawn = items.map((item) => ({ item, order: random.fraction() }));
+  return drawn.sort((a, b) => a.order - b.order).map(({ item }) => item);
+}
