@@ -4,6 +4,7 @@ import type { Outcome } from '../../lib/batch/outcome.ts';
 import { runBatch } from '../../lib/batch/run-batch.ts';
 import { parseSqsRecord } from '../../lib/batch/sqs-messages.ts';
 import { transient } from '../../lib/core/failures/failure.ts';
+import type { MessageContext } from '../../lib/core/invocation/handler-context.ts';
 import { seconds } from '../../lib/core/time.ts';
 import {
   advanceTo,
@@ -23,6 +24,7 @@ function startBatch(concurrency: number, ...ids: string[]) {
   const clock = createTestClock();
   const backend = new QueueBackend(clock);
   const resolvers = new Map<string, (outcome: Outcome) => void>();
+  const contexts = new Map<string, MessageContext>();
   const policy = resolveBatchPolicy({ concurrency, margin: seconds(2) }, backend);
   const unacknowledged = runBatch(
     policy,
@@ -31,12 +33,16 @@ function startBatch(concurrency: number, ...ids: string[]) {
       messages: ids,
       orderKey: (id) => id.slice(0, -1),
       describe: (id) => parseSqsRecord(sqsRecord(id)),
-      process: (id) => new Promise((resolve) => resolvers.set(id, resolve)),
+      process(id, context) {
+        contexts.set(id, context);
+        return new Promise((resolve) => resolvers.set(id, resolve));
+      },
     },
     (messages) => messages,
   );
   return {
     clock,
+    contexts,
     unacknowledged,
     telemetry: backend.telemetry,
     startedIds: () => [...resolvers.keys()],
@@ -81,6 +87,19 @@ describe('runBatch', () => {
       ]);
     },
   );
+
+  it('reports a message as a duplicate if its handler has marked it as one', async () => {
+    const batch = startBatch(10, 'A1', 'B1');
+
+    batch.contexts.get('A1')?.markDuplicate?.('event-1');
+    await batch.end('A1');
+    await batch.end('B1');
+
+    expect(batch.telemetry).toMatchObject([
+      { messageId: 'A1', kind: 'message-duplicate', inboxId: 'event-1' },
+      { messageId: 'B1', kind: 'message-done' },
+    ]);
+  });
 
   it('stops waiting groups at the deadline, and running groups after their current message', async () => {
     const batch = startBatch(1, 'A1', 'A2', 'A3', 'B1', 'B2');

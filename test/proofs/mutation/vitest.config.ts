@@ -27,9 +27,13 @@ class QuickFailuresFirst extends BaseSequencer {
 export default defineConfig({
   ...config,
   test: {
-    include: [folder, 'jobs/scenarios', 'jobs/children', 'guarantees'].map(
-      (name) => `test/${name}/**/*.test.ts`,
-    ),
+    include: [
+      ...[folder, 'jobs/scenarios', 'jobs/children', 'guarantees'].map(
+        (name) => `test/${name}/**/*.test.ts`,
+      ),
+      // This file tests `stopsGroup` in run-batch.ts, which only queues set.
+      'test/queues/redelivery.test.ts',
+    ],
     exclude: [
       // These need a server.
       '**/*.{aws,browser,emulator,postgres}.test.ts',
