@@ -1,6 +1,7 @@
 /**
  * Lets callers that need the same work at the same time share one call of it. The calls for one key run one after the
- * other, and all callers that arrive during a call share the next call.
+ * other, and all callers that arrive during a call share the next call. If a call fails, all its callers get
+ * its error, and the next call still runs.
  *
  * A caller never shares a call that is already under way, because that call may have read its data before the caller
  * changed that data.
