@@ -36,8 +36,9 @@ describe('an SQS handler', () => {
     await advanceTo(clock, 9_500);
 
     expect(failedIds(await response)).toEqual(['A1', 'A2']);
+    const message = expect.stringContaining('Unless a request is hanging, raise');
     expect(backend.telemetry.slice(1)).toMatchObject([
-      { kind: 'message-failed', messageId: 'A1', failure: { code: 'timed-out' } },
+      { kind: 'message-failed', messageId: 'A1', failure: { code: 'timed-out', message } },
       { kind: 'message-deferred', messageId: 'A2', behind: 'A1' },
     ]);
     expect(backend.visibility.calls).toEqual([]);

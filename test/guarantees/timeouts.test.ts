@@ -92,8 +92,8 @@ describe.each(['message', 'job'])('a %s', (kind) => {
       // After `retryLater`, a handler would repeat its work. In jobs without a group, its work would lose its order.
       const message = expect.stringMatching(
         kind === 'job'
-          ? /timeout.*steps.*remaining\(\).*retryLater/
-          : /^(?!.*retryLater).*timeout.*steps.* can skip, reorder or repeat work.* read \S+#move-work-into-a-job/,
+          ? /Unless a request is hanging, raise the job's timeout.*steps.*remaining\(\).*retryLater/
+          : /^(?!.*retryLater).*Unless a request is hanging, raise the handler's timeout.*steps.* can skip, reorder or repeat work.* read \S+#move-work-into-a-job/,
       );
 
       expect(await runUntilGivenUp(work, { maxAttempts: 1 })).toMatchObject({
