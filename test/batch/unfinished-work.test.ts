@@ -84,7 +84,7 @@ describe('a message that still runs when the response is due', () => {
   });
 
   it.each<[string, Record<string, number>, Options, RegExp]>([
-    ['a longer timeout if it ran alone', {}, {}, /raise the timeout$/],
+    ['a longer timeout if it ran alone', {}, {}, /Unless a request is hanging, raise the timeout$/],
     ['a smaller batch if it did not', { B1: 1 }, {}, /batchSize$/],
     ['no batch size in a worker', { B1: 1 }, { worker: new AbortController().signal }, /timeout$/],
   ])('is advised %s', async (_, others, options, advice) => {
