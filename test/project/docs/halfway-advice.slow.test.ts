@@ -2,7 +2,7 @@
 
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
-import { days, defineJob, hours, type Job } from '../../../lib/index.ts';
+import { days, defineJob, hours, type Job, seconds } from '../../../lib/index.ts';
 import { range } from '../../support/tasks.ts';
 import { type Edit, loadExample } from './examples.ts';
 import { startShop } from './repairs.ts';
@@ -80,15 +80,19 @@ describe('"`job.submit` stops halfway"', () => {
   });
 
   it.each([
-    ['before it saves the missing keys', { at: 'save', when: 'before' }],
-    ['after it has saved the missing keys', { at: 'save', when: 'after' }],
-    ['between two batches of the missing jobs', { at: 'commit', when: 'after', nth: 3 }],
-  ] as const)('runs each invoice once and in order, with a crash %s', async (_, crash) => {
+    ['before it saves the missing keys', { at: 'save', when: 'before' }, 61],
+    ['after it has saved the missing keys', { at: 'save', when: 'after' }, 61],
+    // The claim, the step and the counters of 20 groups come before the first batch.
+    ['between two batches of the missing jobs', { at: 'commit', when: 'after', nth: 23 }, 81],
+  ] as const)('runs each invoice once and in order, with a crash %s', async (_, crash, count) => {
     const shop = await stopJanuary();
     shop.local.faults.crash({ ...crash, functionName: 'job-billing' });
 
     shop.deploy();
-    await shop.operate(`jobs retry billing ${january}`);
+    await shop.lanekeeper(`jobs retry billing ${january}`);
+    await shop.local.clock.advance(seconds(30));
+    expect(customers.flatMap(shop.listAmounts)).toHaveLength(count);
+    await shop.local.clock.advance(hours(1));
 
     expect(shop.local.triggeredFaults()).toHaveLength(1);
     expect(customers.map(shop.listAmounts)).toEqual(repairedAmounts);
