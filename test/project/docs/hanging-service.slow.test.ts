@@ -7,8 +7,7 @@ import { milliseconds } from '../../../lib/core/time.ts';
 import { type Consumer, days, defineJob, hours, type Job, type Queue } from '../../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { type Edit, loadExample, serve } from './examples.ts';
-
-const order = { customerId: 'ada', cents: 100 };
+import { order } from './repairs.ts';
 
 /** Lets the requests to `host` hang for the next hour. Returns the growing list of the requests that it answers later. */
 function hangForAnHour({ clock }: LocalEnvironment, host: string): readonly string[] {
