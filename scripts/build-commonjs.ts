@@ -23,7 +23,7 @@ await build({
   outdir: 'dist/cjs',
   format: 'cjs',
   platform: 'node',
-  target: 'node20',
+  target: 'node22',
   bundle: true,
   // Jest supports `import()` only behind a flag.
   supported: { 'dynamic-import': false },

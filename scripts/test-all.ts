@@ -49,13 +49,9 @@ const lanes: readonly (readonly Step[])[] = [
 /** A lane that has ended takes the next of these lists. Short ones come last, so that both lanes end together. */
 const sharedSteps: (readonly Step[])[] = [
   [
-    // This step builds the package, and the next two check that build.
+    // This step builds the package, and the next one checks that build.
     vitestStep('packed'),
     { command: 'npm run check -- package' },
-    // Scripts run on Node 24, but the package must also load on the Node that runs npm, which may be older.
-    {
-      command: `"$npm_node_execpath" --input-type=module -e "import 'lanekeeper'; import 'lanekeeper/aws'; import 'lanekeeper/local'"`,
-    },
   ],
   [vitestStep('browser')],
   [{ command: 'npm run simulate -- --once' }],

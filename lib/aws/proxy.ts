@@ -25,8 +25,8 @@ export function createProxyAgent(): Agent | undefined {
   // We load `node:https` only now. `exponentialBackoff` imports this file, so a static import would slow down the cold
   // start of every handler that has a backoff, even if it uses no proxy.
   const https = process.getBuiltinModule('node:https');
-  // The options are in a variable because the type definitions of Node.js 20 don't have `proxyEnv`, so the compiler
-  // would refuse that option in an inline argument.
+  // The options are in a variable because the type definitions of Node.js 22.16 don't have `proxyEnv`, so the
+  // compiler would refuse that option in an inline argument.
   const options = { keepAlive: true, proxyEnv: process.env };
   const agent = new https.Agent(options);
   hidePasswordInErrors(agent as Agent & Connector);
@@ -67,7 +67,7 @@ function checkProxyUrl(name: string, url: string): void {
   );
 }
 
-/** The method with which an agent opens a socket. The type definitions of Node.js 20 don't declare it. */
+/** The method with which an agent opens a socket. */
 interface Connector {
   createConnection(
     options: object,

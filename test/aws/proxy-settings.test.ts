@@ -20,7 +20,7 @@ describe('LANEKEEPER_USE_PROXY', () => {
   });
 
   it.each([
-    ['20.19.0', '22.21.0'],
+    ['22.16.0', '22.21.0'],
     ['22.20.0', '22.21.0'],
     ['23.11.1', '25.0.0'],
     ['24.4.1', '24.5.0'],
@@ -31,8 +31,8 @@ describe('LANEKEEPER_USE_PROXY', () => {
     expect(createClientConfig).not.toThrow();
   });
 
-  it('is accepted on Node.js 20 where no proxy is set', () => {
-    setNodeVersion('20.19.0');
+  it('is accepted on Node.js 22.16 where no proxy is set', () => {
+    setNodeVersion('22.16.0');
     vi.stubEnv('HTTPS_PROXY', undefined);
 
     expect(createClientConfig).not.toThrow();
@@ -53,7 +53,7 @@ describe('LANEKEEPER_USE_PROXY', () => {
   });
 
   it('must be 1 or 0, and checks nothing else if it is 0', () => {
-    setNodeVersion('20.19.0');
+    setNodeVersion('22.16.0');
     vi.stubEnv('LANEKEEPER_USE_PROXY', 'true');
     expect(createClientConfig).toThrow(/must be 1 .* got "true"/);
     vi.stubEnv('LANEKEEPER_USE_PROXY', '0');

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'));
 
-/** Turns a range such as `>=20.19` into 20019. A range of another form gives NaN, and so needs a look. */
+/** Turns a range such as `>=22.16` into 22016. A range of another form gives NaN, and so needs a look. */
 function readOldestNode(path: string): number {
   const range = packages[path].engines?.node ?? '>=0';
   const [, major, minor = 0] = /^>= ?(\d+)(?:\.(\d+))?(?:\.0)?$/.exec(range) ?? [];
