@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
 import { days, hours, milliseconds } from '../../../lib/core/time.ts';
-import type { Consumer, Job } from '../../../lib/index.ts';
+import type { Consumer, Job, Queue } from '../../../lib/index.ts';
 import { makeReplaceable } from '../../jobs/scenarios/deployments.ts';
 import { createCli } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
@@ -12,13 +12,18 @@ import { type Edit, loadExample, serve } from './examples.ts';
 export type Shop = ReturnType<typeof startShop>;
 
 /** Starts a deployment that lasts for one test. */
-export function startShop(jobs: readonly Job[], consumers: readonly Consumer[] = []) {
+export function startShop(
+  jobs: readonly Job[],
+  consumers: readonly Consumer[] = [],
+  queues: readonly Queue[] = [],
+) {
   const deployed = new Map<string, Job | Consumer>();
   const wrap = <Definition extends Job | Consumer>(first: Definition) =>
     makeReplaceable(first, () => deployed.get(first.name) ?? first);
   const { local, parts, source } = startLocalSource({
     jobs: jobs.map(wrap),
     consumers: consumers.map(wrap),
+    queues,
   });
   onTestFinished(() => local[Symbol.asyncDispose]());
 
