@@ -12,7 +12,7 @@ const withKeyTwice = [...list, { key: 'm7', input: 2 }];
 
 // The advice must not be to submit the list again, because a new list would run behind the lists that are waiting.
 const nothingSubmitted =
-  'This call has submitted none of its jobs\\. Correct the list in your code, and retry$';
+  'This call has submitted none of its jobs\\. Correct the list in your code just before the call, and retry$';
 
 describe.each<[string, Job<'mail', number>]>([
   ['without a group', defineJob(mail)],
@@ -44,7 +44,7 @@ describe.each<[string, Job<'mail', number>]>([
   it.each([
     [
       'submitMany',
-      /may be missing\. Before you deploy, retry, cancel or delete anything, read \S+#a-list-of-jobs-stops-halfway$/,
+      /may be missing\. Before you deploy, retry, cancel, skip or delete anything, read \S+#a-list-of-jobs-stops-halfway$/,
     ],
     ['submit', /may be missing\. .+#a-list-of-jobs-stops-halfway$/],
     ['all', /Earlier children of the list may have started, but the later ones have not/],
