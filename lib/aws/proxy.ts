@@ -29,7 +29,7 @@ export function createProxyAgent(): Agent | undefined {
   // compiler would refuse that option in an inline argument.
   const options = { keepAlive: true, proxyEnv: process.env };
   const agent = new https.Agent(options);
-  hidePasswordInErrors(agent as Agent & Connector);
+  hidePasswordInErrors(agent);
   return agent;
 }
 
@@ -67,19 +67,11 @@ function checkProxyUrl(name: string, url: string): void {
   );
 }
 
-/** The method with which an agent opens a socket. */
-interface Connector {
-  createConnection(
-    options: object,
-    onConnected?: (error: Error | null, socket: unknown) => void,
-  ): unknown;
-}
-
 /**
  * Removes the proxy's credentials from the agent's connection errors, which callers may log. If the proxy refuses a
  * tunnel, Node.js 22.21 quotes the proxy's whole URL in the error, as in "… via http://user:secret@proxy".
  */
-function hidePasswordInErrors(agent: Connector): void {
+function hidePasswordInErrors(agent: Agent): void {
   const connect = agent.createConnection.bind(agent);
   const hide = (text = '') => text.replace(/(?<= via https?:\/\/)\S*@/, '***@');
   agent.createConnection = (options, onConnected) =>
