@@ -8,7 +8,7 @@ import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { type Failure, fatal } from '../core/failures/failure.ts';
 import { findWorkerLink } from '../core/invocation/worker-link.ts';
 import type { Backend } from '../core/ports/backend.ts';
-import { environmentVariables } from '../core/resources/resources.ts';
+import { environmentVariables } from '../core/resources/environment.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
 import { consoleObserver } from '../core/telemetry/log-lines.ts';
 import { toFields } from '../core/values/fields.ts';

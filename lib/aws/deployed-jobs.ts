@@ -12,7 +12,8 @@
 
 import { unavailable } from '../core/failures/failure.ts';
 import type { DeployedJob, DeployedJobs } from '../core/ports/backend.ts';
-import { durations, environmentVariables } from '../core/resources/resources.ts';
+import { environmentVariables } from '../core/resources/environment.ts';
+import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import { days, milliseconds } from '../core/time.ts';
 import { mapValues } from '../core/values/json.ts';
 import type { NameMap } from './settings.ts';

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
-import { durations } from '../core/resources/resources.ts';
+import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import type { Duration } from '../core/time.ts';
 import { createProxyAgent } from './proxy.ts';
 

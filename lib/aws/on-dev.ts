@@ -7,7 +7,8 @@
 
 import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
-import { environmentVariables, targets } from '../core/resources/resources.ts';
+import { environmentVariables } from '../core/resources/environment.ts';
+import { targets } from '../core/stored/names.ts';
 import { cacheSuccess } from './cache.ts';
 import type { DevPorts } from './dev-client/ports.ts';
 import type { AwsSettings } from './settings.ts';

@@ -1,7 +1,8 @@
 import { unavailable } from '../core/failures/failure.ts';
 import type { Observer } from '../core/ports/backend.ts';
+import { environmentVariables } from '../core/resources/environment.ts';
 import type { FunctionLimits } from '../core/resources/queue-limits.ts';
-import { environmentVariables, tables } from '../core/resources/resources.ts';
+import { tables } from '../core/stored/names.ts';
 import { isFiniteNumber, isTextMap, toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import type { Emulator } from './emulators.ts';

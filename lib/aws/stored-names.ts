@@ -4,7 +4,7 @@
 
 import { unavailable } from '../core/failures/failure.ts';
 import { type Bucket, readText } from '../core/ports/bucket.ts';
-import { storedNames } from '../core/resources/resources.ts';
+import { storedNames } from '../core/stored/s3-keys.ts';
 import { isTextMap } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import type { NameMap } from './settings.ts';

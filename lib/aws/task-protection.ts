@@ -1,5 +1,5 @@
 import { transient } from '../core/failures/failure.ts';
-import { durations } from '../core/resources/resources.ts';
+import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import { type Duration, minutes } from '../core/time.ts';
 import { toFields } from '../core/values/fields.ts';
 import { tryParseJson } from '../core/values/json.ts';

@@ -8,7 +8,7 @@ import { fatal } from '../core/failures/failure.ts';
 import { getRemainingTime } from '../core/invocation/handler-context.ts';
 import type { Clock } from '../core/ports/clock.ts';
 import { chooseMargin, marginLeavesTimeRule } from '../core/resources/queue-limits.ts';
-import { durations } from '../core/resources/resources.ts';
+import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import {
   addDuration,
   type Duration,

@@ -24,7 +24,7 @@ import { findClock } from '../core/invocation/context-ports.ts';
 import { hasTimeLeft, type MessageContext } from '../core/invocation/handler-context.ts';
 import type { Observer } from '../core/ports/backend.ts';
 import type { Clock } from '../core/ports/clock.ts';
-import { durations } from '../core/resources/resources.ts';
+import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import { min, seconds } from '../core/time.ts';
 import { type CheckedAnswer, retryLater } from './answers.ts';

@@ -38,13 +38,6 @@ export function parseGroupId(value: unknown): GroupId {
   );
 }
 
-/**
- * Returns the `MessageGroupId` for a job's group key, which is encoded if SQS would not accept it. Never change this
- * formula, or the old and the new messages of one group would get different ids, and could overtake each other.
- */
-export const toMessageGroupId = (group: string): GroupId =>
-  (groupIdPattern.test(group) ? group : encodeKey(group)) as GroupId;
-
 const maxKeyBytes = 1_024;
 
 /**
@@ -69,14 +62,6 @@ export function checkKeyText(text: unknown, code: string, subject: string): stri
     );
   return text;
 }
-
-/**
- * Encodes a key that AWS would not accept, as at most 64 letters, digits, dots, dashes and underscores. The result
- * starts with a hash, so that different keys stay different. It ends with the key's last 31 characters, so that a
- * file's name keeps its extension.
- */
-export const encodeKey = (key: string): string =>
-  `${sha256(key).slice(0, 32)}-${key.replace(/[^\w.-]/g, '_').slice(-31)}`;
 
 /** Hashes the UTF-8 bytes of a text, and returns lower-case hex digits. */
 export const sha256 = (text: string): string => hash('sha256', text);

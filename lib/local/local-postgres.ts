@@ -9,7 +9,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { targets } from '../core/resources/resources.ts';
+import { targets } from '../core/stored/names.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { type Duration, seconds } from '../core/time.ts';
 import type { Host } from '../postgres/database.ts';

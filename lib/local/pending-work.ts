@@ -4,9 +4,10 @@
 
 import { inspect } from 'node:util';
 import { formatFailure } from '../core/failures/error-names.ts';
-import { dueIndex, tables, targets } from '../core/resources/resources.ts';
+import { isJobRow } from '../core/stored/job-keys.ts';
+import { dueIndex, tables, targets } from '../core/stored/names.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
-import { isJobRow, type JobRow, parseJobRow } from '../jobs/row/job-row.ts';
+import { type JobRow, parseJobRow } from '../jobs/row/job-row.ts';
 import type { LocalParts, QueueWorker } from './assemble.ts';
 import { QueueMapping } from './compute/queue-mapping.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';

@@ -15,7 +15,8 @@ import {
 } from '../aws/settings.ts';
 import { unavailable } from '../core/failures/failure.ts';
 import type { Backend, DeployedJob } from '../core/ports/backend.ts';
-import { environmentVariables, targets } from '../core/resources/resources.ts';
+import { environmentVariables } from '../core/resources/environment.ts';
+import { targets } from '../core/stored/names.ts';
 import type { Duration } from '../core/time.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import type { Catalog, CatalogJob, CatalogQueue } from './catalog.ts';

@@ -6,12 +6,8 @@
  */
 
 import type { NameMap } from '../aws/settings.ts';
-import {
-  containerMapping,
-  environmentVariables,
-  tables,
-  targets,
-} from '../core/resources/resources.ts';
+import { containerMapping, environmentVariables } from '../core/resources/environment.ts';
+import { tables, targets } from '../core/stored/names.ts';
 import type { Targets } from './access/statements.ts';
 import { listTopicTargets } from './built-ins.ts';
 import type { Plan } from './plan.ts';

@@ -7,10 +7,10 @@
  */
 
 import { Failure, fatal, settingFailure } from '../core/failures/failure.ts';
-import { toMessageGroupId } from '../core/ids.ts';
 import type { HandlerContext } from '../core/invocation/handler-context.ts';
 import { throwIfAborted } from '../core/invocation/on-abort.ts';
-import { durations } from '../core/resources/resources.ts';
+import { durations } from '../core/resources/timeouts-and-sizes.ts';
+import { toSqlKey } from '../core/stored/queue-keys.ts';
 import { minutes } from '../core/time.ts';
 import { type Database, throwAsOutage } from './database.ts';
 import type { Transactions } from './transactions.ts';
@@ -35,9 +35,6 @@ const maxIdleTime = minutes(5);
 
 /** A process deletes expired inbox rows after its first commit, and then once in this many commits. */
 const transactionsPerCleanUp = 100;
-
-/** Turns any text into a short key that PostgreSQL can store and index. Short, plain text stays as it is. */
-export const toSqlKey: (text: string) => string = toMessageGroupId;
 
 export class Inbox<Tx> {
   readonly #database: Database<Tx>;

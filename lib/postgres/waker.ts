@@ -8,7 +8,7 @@ import { fatal, isFailure } from '../core/failures/failure.ts';
 import type { GroupId } from '../core/ids.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { OutgoingMessage } from '../core/ports/sender.ts';
-import { targets } from '../core/resources/resources.ts';
+import { targets } from '../core/stored/names.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Instant } from '../core/time.ts';
 import { seconds } from '../core/time.ts';

@@ -11,7 +11,7 @@
 import type { SQSRecord } from 'aws-lambda';
 import { parseSqsRecord } from '../batch/sqs-messages.ts';
 import type { EntryResult } from '../core/ports/receiver.ts';
-import { durations } from '../core/resources/resources.ts';
+import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import {
   addDuration,
   type Duration,

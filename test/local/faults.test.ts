@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
 import type { Backend } from '../../lib/core/ports/backend.ts';
 import type { StoreWrite } from '../../lib/core/ports/store.ts';
-import { tables } from '../../lib/core/resources/resources.ts';
+import { tables } from '../../lib/core/stored/names.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import { minutes, seconds, zero } from '../../lib/core/time.ts';
 import { createSandboxBackend } from '../../lib/local/compute/sandbox.ts';

@@ -1,4 +1,4 @@
-import { jobIndexes } from '../../lib/core/resources/resources.ts';
+import { jobIndexes } from '../../lib/core/stored/names.ts';
 import { minutes } from '../../lib/core/time.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';

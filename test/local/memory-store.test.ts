@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Key, Row, StoreWrite } from '../../lib/core/ports/store.ts';
-import { jobIndexes } from '../../lib/core/resources/resources.ts';
+import { jobIndexes } from '../../lib/core/stored/names.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { collect } from '../support/collect.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
-import { sizeLimits } from '../../lib/core/resources/resources.ts';
+import { sizeLimits } from '../../lib/core/resources/timeouts-and-sizes.ts';
 import { addDuration, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { MemoryQueue } from '../../lib/local/sqs/fifo-queue.ts';

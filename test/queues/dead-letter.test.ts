@@ -14,7 +14,7 @@ import {
 } from '../../lib/batch/sqs-messages.ts';
 import { type Failure, permanent } from '../../lib/core/failures/failure.ts';
 import { countMessageBytes } from '../../lib/core/ports/sender.ts';
-import { sizeLimits } from '../../lib/core/resources/resources.ts';
+import { sizeLimits } from '../../lib/core/resources/timeouts-and-sizes.ts';
 import type { Instant } from '../../lib/core/time.ts';
 import { sqsRecord } from '../support/sqs-events.ts';
 

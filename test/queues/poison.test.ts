@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageAnswer } from '../../lib/batch/answers.ts';
 import type { SendResult } from '../../lib/core/ports/sender.ts';
+import { failureRowKey } from '../../lib/core/stored/queue-keys.ts';
 import { type Backend, permanent } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { failureRowKey } from '../../lib/queues/failure-rows.ts';
 import type { PoisonPolicy } from '../../lib/queues/options.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {

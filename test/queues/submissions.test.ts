@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { done } from '../../lib/batch/answers.ts';
+import { createJobId } from '../../lib/core/stored/job-keys.ts';
 import { type Backend, defineJob, type JobRequest } from '../../lib/index.ts';
 import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { createJobId } from '../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { type OwnWrite, own } from '../support/tables.ts';

@@ -2,7 +2,8 @@ import * as v from 'valibot';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { createEnvelope, type Envelope } from '../../lib/core/cloud-event.ts';
 import type { JobId } from '../../lib/core/ids.ts';
-import { tables } from '../../lib/core/resources/resources.ts';
+import { createJobId, jobRowKey } from '../../lib/core/stored/job-keys.ts';
+import { tables } from '../../lib/core/stored/names.ts';
 import {
   type Backend,
   defineJob,
@@ -12,7 +13,7 @@ import {
   type SqsHandler,
   snapshotProjection,
 } from '../../lib/index.ts';
-import { createJobId, type JobRow, jobRowKey } from '../../lib/jobs/row/job-row.ts';
+import type { JobRow } from '../../lib/jobs/row/job-row.ts';
 import type { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import type { OnGap } from '../../lib/queues/consumers/delta-settings.ts';
 import { createContext, createRecord, createSqsEvent, type TestBackend } from './backend.ts';

@@ -1,11 +1,12 @@
 import type { GroupId } from '../../lib/core/ids.ts';
 import type { Random } from '../../lib/core/ports/clock.ts';
 import type { Row, StoreWrite } from '../../lib/core/ports/store.ts';
+import { createJobId } from '../../lib/core/stored/job-keys.ts';
 import { addDuration, type Instant } from '../../lib/core/time.ts';
 import { minutes } from '../../lib/index.ts';
 import type { ClaimRequest } from '../../lib/jobs/handler/claim-request.ts';
 import { buildCrash } from '../../lib/jobs/outbox/crash.ts';
-import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/row/job-row.ts';
+import type { JobRow, RunningJob } from '../../lib/jobs/row/job-row.ts';
 import { packEvent, packFields, unpackJob } from '../../lib/jobs/row/row-format.ts';
 
 // Some tests write to a real table, whose time to live follows the real clock. If our clocks started in the past, their

@@ -4,7 +4,7 @@ import type { Backend } from '../../lib/core/ports/backend.ts';
 import type { Clock } from '../../lib/core/ports/clock.ts';
 import type { OutgoingMessage, Sender } from '../../lib/core/ports/sender.ts';
 import type { Visibility, VisibilityChange } from '../../lib/core/ports/visibility.ts';
-import { tables, targets } from '../../lib/core/resources/resources.ts';
+import { tables, targets } from '../../lib/core/stored/names.ts';
 import type { TelemetryEvent } from '../../lib/core/telemetry/telemetry-event.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { fatal, unavailable } from '../../core/failures/failure.ts';
-import { environmentVariables } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import { decodeAnswer, encode, readVersion, versionHeader } from './encoding.ts';
 
 /** A part of a long result, such as that of a query. If more may follow, `cursor` is an id for fetching it. */

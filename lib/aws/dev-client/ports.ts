@@ -15,7 +15,8 @@ import type { Receiver } from '../../core/ports/receiver.ts';
 import { checkSendRequest, type Sender, type SendResult } from '../../core/ports/sender.ts';
 import type { Store } from '../../core/ports/store.ts';
 import type { Visibility } from '../../core/ports/visibility.ts';
-import { durations, targets } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
+import { targets } from '../../core/stored/names.ts';
 import { DevConnection } from './connection.ts';
 
 /** The ports that an app uses. `knows` and `name` are left out, because on-dev.ts provides them without a request. */

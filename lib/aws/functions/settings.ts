@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { CloudFormationCustomResourceEvent as ResourceEvent } from 'aws-lambda';
 import { readText } from '../../core/ports/bucket.ts';
-import { storedNames } from '../../core/resources/resources.ts';
+import { storedNames } from '../../core/stored/s3-keys.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
 import { onAws } from '../on-aws.ts';
 

@@ -17,7 +17,7 @@ import { systemClock } from '../../core/invocation/system-clock.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import type { EntryResult, ReceiveRequest, Receiver } from '../../core/ports/receiver.ts';
 import type { VisibilityChange } from '../../core/ports/visibility.ts';
-import { durations } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
 import {
   add,
   addDuration,

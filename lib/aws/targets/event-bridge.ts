@@ -1,6 +1,6 @@
 import type { PutEventsResultEntry } from '@aws-sdk/client-eventbridge';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
+import { sizeLimits } from '../../core/resources/timeouts-and-sizes.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { countBytes, tryParseJson } from '../../core/values/json.ts';
 import { bindToInvocation, type ClientConfig, withPool } from '../clients.ts';

@@ -1,5 +1,5 @@
 import { countMessageBytes, isUntraced } from '../../core/ports/sender.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
+import { sizeLimits } from '../../core/resources/timeouts-and-sizes.ts';
 import { bindToInvocation, type ClientConfig, withPool } from '../clients.ts';
 import { importSnsSdk } from './optional-sdks.ts';
 import {

@@ -1,5 +1,5 @@
 import { countMessageBytes, isUntraced } from '../../core/ports/sender.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
+import { sizeLimits } from '../../core/resources/timeouts-and-sizes.ts';
 import { bindToInvocation } from '../clients.ts';
 import type { Sqs } from '../sqs/sqs-client.ts';
 import {

@@ -19,11 +19,11 @@ import {
   trace,
 } from '@opentelemetry/api';
 import type { TraceContext } from '../cloud-event.ts';
-import { nameError } from '../failures/error-names.ts';
 import { formatStack } from '../failures/error-stack.ts';
 import type { Instrument, Observer, TracedWork } from '../ports/backend.ts';
-import { targets } from '../resources/resources.ts';
 import { checkSettingNames } from '../setting-names.ts';
+import { nameError } from '../stored/error-ids.ts';
+import { targets } from '../stored/names.ts';
 import { parseResourceName, telemetryFormats } from '../telemetry/formats.ts';
 import type { TelemetryEvent } from '../telemetry/telemetry-event.ts';
 import { findTraceContext } from '../telemetry/trace-context.ts';

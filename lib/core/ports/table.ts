@@ -3,7 +3,8 @@
  */
 
 import { fatal } from '../failures/failure.ts';
-import { tables } from '../resources/resources.ts';
+import { tables } from '../stored/names.ts';
+import { cursorKeyParts } from '../stored/queue-keys.ts';
 import { compareUtf8 } from '../values/compare-utf8.ts';
 import { compareDecimals, formatStoredNumber, isNumeric } from '../values/dynamodb-number.ts';
 import { countBytes, isBytes } from '../values/json.ts';
@@ -106,23 +107,27 @@ export function compareKeyValues(a: unknown, b: unknown): number {
  * `'cursor'`, or 0 if it must be a number.
  */
 export function buildCursorKey({ partitionKey, sortKey }: KeySchema, id: string): PrimaryKey {
+  const { prefix, textSortKey, numberSortKey } = cursorKeyParts;
   const encode = ({ type }: KeyAttribute, text: string) =>
     type === 'binary' ? new Uint8Array(Buffer.from(text)) : text;
   return {
-    [partitionKey.name]: encode(partitionKey, `cursor#${id}`),
-    ...(sortKey && { [sortKey.name]: sortKey.type === 'number' ? 0 : encode(sortKey, 'cursor') }),
+    [partitionKey.name]: encode(partitionKey, prefix + id),
+    ...(sortKey && {
+      [sortKey.name]: sortKey.type === 'number' ? numberSortKey : encode(sortKey, textSortKey),
+    }),
   };
 }
 
 /** Recognizes the keys of {@link buildCursorKey}. */
 export function isCursorKey(key: PrimaryKey): boolean {
+  const { prefix, textSortKey, numberSortKey } = cursorKeyParts;
   const texts = Object.values(key).map((value) =>
     isBytes(value) ? Buffer.from(value).toString() : String(value),
   );
   // We don't know which attribute is the sort key. So we drop any value that equals one of a cursor's constant sort
   // keys, which should leave only the partition key.
-  const partitionKeys = texts.filter((text) => !['cursor', '0'].includes(text));
-  return partitionKeys.length === 1 && String(partitionKeys[0]).startsWith('cursor#');
+  const partitionKeys = texts.filter((text) => ![textSortKey, `${numberSortKey}`].includes(text));
+  return partitionKeys.length === 1 && String(partitionKeys[0]).startsWith(prefix);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { settingFailure } from '../failures/failure.ts';
 import type { SettingNames } from '../setting-names.ts';
 import { type Duration, formatDuration, seconds } from '../time.ts';
-import { durations } from './resources.ts';
+import { durations } from './timeouts-and-sizes.ts';
 
 /** Settings that decide where the code of a job, a queue or a consumer runs, and how much time and memory it gets. */
 export interface FunctionSettings {

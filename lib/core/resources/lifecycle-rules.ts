@@ -1,4 +1,4 @@
-import { storedNames } from './resources.ts';
+import { storedNames } from '../stored/s3-keys.ts';
 
 /** The parts of an S3 lifecycle rule that decide whether it removes current objects. */
 interface LifecycleRule {

@@ -4,8 +4,9 @@
  * runs a handler in a container instead of Lambda. Each caller adds its own advice on how to change the setting.
  */
 
+import { targets } from '../stored/names.ts';
 import { type FunctionLimits, outageRule, sqsMaximum } from './queue-limits.ts';
-import { sizeLimits } from './resources.ts';
+import { sizeLimits } from './timeouts-and-sizes.ts';
 
 /** The settings of a queue, in the units that SQS uses. A setting that is `undefined` is unknown, and isn't checked. */
 export interface QueueShape {
@@ -158,4 +159,14 @@ function checkDeadLetterRetention(
   if (retentionSeconds >= needed) return undefined;
   const text = `deletes dead letters after ${retentionSeconds} s, but must keep them as long as the source queue should keep its messages, which is ${needed} s`;
   return { code: 'queue-retention-short', text, needed };
+}
+
+/**
+ * Whether a target must be a FIFO queue or topic, because it carries messages that must stay in order, such as those of
+ * jobs and events. Any other target, such as a user's own queue, may be a standard one.
+ */
+export function needsFifo(targetName: string): boolean {
+  const prefixes = [targets.job(''), targets.consumer('')];
+  const names: readonly string[] = [targets.events, targets.postgres];
+  return names.includes(targetName) || prefixes.some((prefix) => targetName.startsWith(prefix));
 }

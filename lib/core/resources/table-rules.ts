@@ -4,7 +4,7 @@
  * them on the deployed tables. We only describe each problem here. The caller adds advice on how to fix it.
  */
 
-import { type IndexDefinition, jobIndexes } from './resources.ts';
+import { type IndexDefinition, jobIndexes } from '../stored/names.ts';
 
 /** A table as `DescribeTable` returns it. CloudFormation has the same names. */
 export interface TableShape {

@@ -1,5 +1,5 @@
 import type { Instrument, Observer } from '../ports/backend.ts';
-import { parseJobName } from '../resources/resources.ts';
+import { parseJobName } from '../stored/job-keys.ts';
 import { parseResourceName, type TelemetryFormat, telemetryFormats } from './formats.ts';
 import type { TelemetryEvent } from './telemetry-event.ts';
 

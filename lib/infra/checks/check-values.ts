@@ -6,7 +6,7 @@
 import { RemovalPolicy, Token } from 'aws-cdk-lib';
 import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { assertRules, type Rule, rangeRule } from '../../core/resources/queue-limits.ts';
-import { durations } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
 import { formatDuration } from '../../core/time.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { aliasFailure, findImportedAlias } from '../access/keys.ts';

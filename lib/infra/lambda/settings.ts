@@ -18,7 +18,7 @@ import {
 import { Construct } from 'constructs';
 import { readEmulator } from '../../aws/emulators.ts';
 import type { NameMap } from '../../aws/settings.ts';
-import { storedNames } from '../../core/resources/resources.ts';
+import { storedNames } from '../../core/stored/s3-keys.ts';
 import { allowObjects } from '../../plan/access/statements.ts';
 import { getBuiltInEntry } from '../../plan/own-files.ts';
 import { grantStatements } from '../access/resources.ts';

@@ -1,5 +1,5 @@
 import { type aws_cloudwatch as cloudwatch, RemovalPolicy } from 'aws-cdk-lib';
-import { environmentVariables } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import { planAlarms } from '../../plan/alarms.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { chooseNestedStack, needsNestedStacks } from '../lambda/nested-stacks.ts';

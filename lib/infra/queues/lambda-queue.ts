@@ -1,7 +1,7 @@
 import { Duration, aws_lambda as lambda } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
-import { environmentVariables } from '../../core/resources/resources.ts';
 import { chooseBatchingWindow } from '../../plan/access/queue-access.ts';
 import { addRules } from '../checks/existing-resources.ts';
 import { NestedFunctionScope } from '../lambda/nested-stacks.ts';

@@ -1,7 +1,7 @@
 import { Duration, aws_iam as iam, RemovalPolicy, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct, Dependable } from 'constructs';
 import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
+import { sizeLimits } from '../../core/resources/timeouts-and-sizes.ts';
 import type { ExistingQueueProps, QueueFunctionProps, SharedProps } from '../props.ts';
 
 export interface QueuePairProps

@@ -17,7 +17,7 @@ import {
 import { Construct } from 'constructs';
 import { readEmulator } from '../../aws/emulators.ts';
 import { fatal } from '../../core/failures/failure.ts';
-import { jobIndexes } from '../../core/resources/resources.ts';
+import { jobIndexes } from '../../core/stored/names.ts';
 import { acknowledgeRule } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
 

@@ -6,6 +6,7 @@
  */
 
 import { type Failure, fatal } from '../../core/failures/failure.ts';
+import { hashInput } from '../../core/stored/hashes.ts';
 import type { Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
 import { toWellFormed } from '../../core/values/json.ts';
@@ -17,7 +18,6 @@ import { canRunAgain, hasEnded, type JobRow } from '../row/job-row.ts';
 import { findRecord } from '../row/records.ts';
 import { forgetCalls, listCallsFrom, nameCalls, requireNewOutcome } from '../steps/forget-steps.ts';
 import { adviseOnNewKey } from '../steps/new-key-advice.ts';
-import { hashInput } from '../submit/same-job.ts';
 import {
   dropStartAt,
   type JobChange,

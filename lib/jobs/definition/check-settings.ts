@@ -13,7 +13,7 @@ import { retryNames } from '../../batch/retries/retry-policy.ts';
 import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { checkKeyText, isName } from '../../core/ids.ts';
 import { functionSettingNames } from '../../core/resources/function-settings.ts';
-import { durations } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import type { Duration } from '../../core/time.ts';
 import { isSchema, type Schema } from '../../core/values/schema.ts';

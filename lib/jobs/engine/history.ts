@@ -10,9 +10,10 @@
 import { formatStack } from '../../core/failures/error-stack.ts';
 import type { Failure } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';
-import type { JobId } from '../../core/ids.ts';
 import type { StoreWrite } from '../../core/ports/store.ts';
-import { durations, tables } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
+import { historyKey, historyPrefixes } from '../../core/stored/job-keys.ts';
+import { tables } from '../../core/stored/names.ts';
 import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts';
 import type { Superseded } from '../fencing.ts';
 import type { JobRow, PastAttempt, RunningJob } from '../row/job-row.ts';
@@ -24,12 +25,6 @@ const maxKeptAttempts = 10;
 
 /** We leave longer step names out of `attempts`, because a name may have 1 KB, and ten would bloat the job's row. */
 const maxStepNameLength = 100;
-
-/**
- * Returns the partition key of a job's rows in the table `messages`. Their sort keys begin with `failure#` or
- * `refused#`.
- */
-export const historyKey = (id: JobId): string => `history#${id}`;
 
 /** Appends the attempt that is ending to the job's `attempts`, and returns the newest ten. */
 export function addPastAttempt(
@@ -61,7 +56,7 @@ export function buildFailureWrite(
 ): StoreWrite {
   return {
     table: tables.messages,
-    key: { pk: historyKey(id), sk: `failure#${generation % maxKeptAttempts}` },
+    key: { pk: historyKey(id), sk: `${historyPrefixes.failure}${generation % maxKeptAttempts}` },
     when: [],
     kind: 'put',
     fields: {
@@ -86,7 +81,7 @@ export function buildRefusalWrite(
 ): StoreWrite {
   return {
     table: tables.messages,
-    key: { pk: historyKey(job.id), sk: `refused#${job.attemptId}` },
+    key: { pk: historyKey(job.id), sk: `${historyPrefixes.refusal}${job.attemptId}` },
     when: [],
     kind: 'put',
     fields: {

@@ -12,7 +12,7 @@ import {
   type OutgoingMessage,
   type SendResult,
 } from '../../core/ports/sender.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
+import { sizeLimits } from '../../core/resources/timeouts-and-sizes.ts';
 
 /** Sends one message, and never rejects. To keep two messages in order, await the first before you send the second. */
 export type Send = (target: string, message: OutgoingMessage) => Promise<SendResult>;

@@ -9,18 +9,17 @@ import type { JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Bucket } from '../../core/ports/bucket.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
-import { tables } from '../../core/resources/resources.ts';
+import { historyKey } from '../../core/stored/job-keys.ts';
+import { tables } from '../../core/stored/names.ts';
+import { getIncarnationPrefix, inputPrefix } from '../../core/stored/s3-keys.ts';
 import { type ChangeResult, changeJob } from '../client/operator-actions.ts';
 import { createEngine } from '../engine/create-engine.ts';
 import { type Engine, type JobCheck, tryWrites } from '../engine/engine.ts';
-import { historyKey } from '../engine/history.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { readJobOrThrow } from '../engine/malformed-rows.ts';
-import { inputPrefix } from '../engine/stored-input.ts';
 import { unchangedConditions } from '../fencing.ts';
 import { publishEvents } from '../outbox/publish-events.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { getIncarnationPrefix } from '../row/row-format.ts';
 
 export type EraseResult =
   | { readonly kind: 'missing' }

@@ -2,7 +2,7 @@ import type { Context } from 'aws-lambda';
 import { fatal } from '../../core/failures/failure.ts';
 import { LambdaInvocationScope } from '../../core/invocation/handler-context.ts';
 import type { Backend } from '../../core/ports/backend.ts';
-import { targets } from '../../core/resources/resources.ts';
+import { targets } from '../../core/stored/names.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { readDeployedJobs } from '../definition/deployed-jobs.ts';
 import type { Engine } from '../engine/engine.ts';

@@ -9,14 +9,15 @@ import { fatal } from '../../core/failures/failure.ts';
 import { isName, type JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Row, Store } from '../../core/ports/store.ts';
-import { parseJobName, tables, targets } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
+import { isJobRow, jobRowKey, parseJobName } from '../../core/stored/job-keys.ts';
+import { tables, targets } from '../../core/stored/names.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { type Instant, milliseconds, parseIsoTime } from '../../core/time.ts';
 import { parseJobRowOrReport, readWellFormedJob } from '../engine/malformed-rows.ts';
 import { createMessage } from '../engine/messages.ts';
 import type { Send } from '../engine/send-batches.ts';
-import { isJobRow, type JobRow, jobRowKey } from '../row/job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
 import { Publisher } from './publisher.ts';
 
 /** Selects the events to replay. An event must match all fields. At least `job`, `group` or `since` is required. */

@@ -17,20 +17,13 @@
  * To spread the load, each partition is split into *shards*, whose number ends the key, as in `invoice#failed#3`.
  */
 
-import { identifyError } from '../../core/failures/error-ids.ts';
 import type { FailureText } from '../../core/failures/failure-text.ts';
-import { shards } from '../../core/resources/resources.ts';
+import { identifyError } from '../../core/stored/error-ids.ts';
+import { formatErrorKey, getShard, listErrorKeys } from '../../core/stored/index-keys.ts';
 import type { Instant } from '../../core/time.ts';
-import type { ChangedFields } from './job-row.ts';
-import { getShard, type JobRowFields } from './job-row.ts';
-
-export type ErrorPartition = 'retrying' | 'failed' | 'expected';
+import type { ChangedFields, JobRowFields } from './job-row.ts';
 
 type Job = Pick<JobRowFields, 'id' | 'name' | 'errorAt'>;
-
-/** Returns the `errorKey` of each shard of a partition. */
-export const listErrorKeys = (name: string, partition: ErrorPartition): readonly string[] =>
-  shards.map((shard) => `${name}#${partition}#${shard}`);
 
 /** Returns each `errorKey` under which failed jobs are listed, whether their failure was expected or not. */
 export const listFailedKeys = (name: string): readonly string[] => [
@@ -48,7 +41,7 @@ export function recordFailure(
   const partition = state === 'failed' && failure.expected ? 'expected' : state;
   return {
     failure,
-    errorKey: `${job.name}#${partition}#${getShard(job.id)}`,
+    errorKey: formatErrorKey(job.name, partition, getShard(job.id)),
     errorAt: partition === 'retrying' ? (job.errorAt ?? now) : now,
     error: { id: identifyError(failure), ...(failure.expected && { expected: true }) },
   };

@@ -12,6 +12,9 @@
 
 import type { PromotedFile, StoredEvent } from '../../core/cloud-event.ts';
 import type { Row } from '../../core/ports/store.ts';
+import type { Incarnation } from '../../core/stored/job-keys.ts';
+import { createEventId } from '../../core/stored/message-ids.ts';
+import { getIncarnationPrefix } from '../../core/stored/s3-keys.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import type { ChangedFields, JobRow } from './job-row.ts';
 
@@ -37,8 +40,6 @@ interface PackedFields {
   readonly progress?: unknown;
 }
 
-type Identity = Readonly<Record<'id' | 'incarnation', string>>;
-
 /**
  * Restores a row's packed fields, and leaves out its `pk` and `sk`. It doesn't check that the row is well formed.
  */
@@ -56,7 +57,7 @@ export function unpackJob({ pk: _pk, sk: _sk, ...row }: Row): JobRow {
 }
 
 /** The opposite of {@link unpackJob}, for some or all fields of a job. */
-export function packFields(job: Identity, fields: ChangedFields): Row {
+export function packFields(job: Incarnation, fields: ChangedFields): Row {
   const { events, result, progress } = fields;
   return {
     ...fields,
@@ -93,20 +94,10 @@ function unpackEvent(job: JobRow, event: PackedEvent): StoredEvent {
   };
 }
 
-/** Never change this formula, because consumers store these ids in order to skip events that arrive twice. */
-export function createEventId({ id, incarnation }: Identity, sequence: number): string {
-  return `${id}:${incarnation}:${sequence}`;
-}
-
-function packFile(job: Identity, { key, contentType, ...rest }: PromotedFile): PackedFile {
+function packFile(job: Incarnation, { key, contentType, ...rest }: PromotedFile): PackedFile {
   return { path: key.slice(getIncarnationPrefix(job).length), type: contentType, ...rest };
 }
 
-function unpackFile(job: Identity, { path, type, ...rest }: PackedFile): PromotedFile {
+function unpackFile(job: Incarnation, { path, type, ...rest }: PackedFile): PromotedFile {
   return { ...rest, key: `${getIncarnationPrefix(job)}${path}`, contentType: type };
-}
-
-/** Returns the start of the S3 keys of all uploads of one incarnation. */
-export function getIncarnationPrefix({ id, incarnation }: Identity): string {
-  return `results/${id}/${incarnation}/`;
 }

@@ -10,11 +10,12 @@
 import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
 import { commitWithRetry, outageError } from '../../core/ports/commit.ts';
 import type { CommitResult, StoreWrite } from '../../core/ports/store.ts';
+import { recordField } from '../../core/stored/step-keys.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { interpretRow, sameOwnerConditions, versionIs } from '../fencing.ts';
 import type { ChangedFields, RunningJob } from '../row/job-row.ts';
-import { findRecord, recordField, type StepRecord } from '../row/records.ts';
+import { findRecord, type StepRecord } from '../row/records.ts';
 import { commitWithSubmissions } from '../submit/commit-submissions.ts';
 import { explainRefusal, type PreparedWrite } from '../submit/prepare-writes.ts';
 import { describeSave } from './save-write.ts';

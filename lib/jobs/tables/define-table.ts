@@ -6,8 +6,8 @@ import {
   listKeyAttributes,
   type ResolvedTable,
 } from '../../core/ports/table.ts';
-import { tables } from '../../core/resources/resources.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
+import { tables } from '../../core/stored/names.ts';
 import type { RowScalar, RowSet } from '../../core/values/dynamodb-json.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { isSchema, type Schema } from '../../core/values/schema.ts';

@@ -6,7 +6,7 @@
 import { fatal } from '../../core/failures/failure.ts';
 import type { Row, RowQuery } from '../../core/ports/store.ts';
 import { compareKeyValues, formatKeyValue } from '../../core/ports/table.ts';
-import type { IndexDefinition } from '../../core/resources/resources.ts';
+import type { IndexDefinition } from '../../core/stored/names.ts';
 import { countRowBytes } from '../../core/values/dynamodb-json.ts';
 import { isNumeric } from '../../core/values/dynamodb-number.ts';
 import { SortedList } from '../sorted-list.ts';

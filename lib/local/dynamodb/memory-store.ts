@@ -22,7 +22,7 @@ import {
   resolveTable,
   type TableReference,
 } from '../../core/ports/table.ts';
-import { type IndexDefinition, jobIndexes, tables } from '../../core/resources/resources.ts';
+import { type IndexDefinition, jobIndexes, tables } from '../../core/stored/names.ts';
 import { compareUtf8 } from '../../core/values/compare-utf8.ts';
 import { countRowBytes } from '../../core/values/dynamodb-json.ts';
 import { applyWrite, copyRow } from './apply-write.ts';

@@ -8,7 +8,7 @@
 
 import { assertNever } from '../../core/assert-never.ts';
 import type { Clock, Random } from '../../core/ports/clock.ts';
-import { targets } from '../../core/resources/resources.ts';
+import { targets } from '../../core/stored/names.ts';
 import {
   add,
   addDuration,

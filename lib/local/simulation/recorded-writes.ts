@@ -2,7 +2,8 @@
 
 import { evaluateCondition } from '../../core/ports/evaluate-condition.ts';
 import type { Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
-import { isJobRow, type JobRow, parseJobRow } from '../../jobs/row/job-row.ts';
+import { isJobRow } from '../../core/stored/job-keys.ts';
+import { type JobRow, parseJobRow } from '../../jobs/row/job-row.ts';
 
 /** Returns `undefined` for any row that is not a job. */
 export function toRecordedJob(row: Row | undefined): JobRow | undefined {

@@ -10,10 +10,12 @@ import { parseEnvelope } from '../../core/cloud-event.ts';
 import type { OutgoingMessage } from '../../core/ports/sender.ts';
 import type { Row, StoreWrite } from '../../core/ports/store.ts';
 import { listKeyValues } from '../../core/ports/table.ts';
+import { isJobRow } from '../../core/stored/job-keys.ts';
+import { counterKey } from '../../core/stored/semaphore-keys.ts';
+import { isUserRecordField } from '../../core/stored/step-keys.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/row/job-row.ts';
-import { isUserRecordField } from '../../jobs/row/records.ts';
 import { findCommitPoints } from '../faults/fault-points.ts';
 import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect, EffectOf } from '../recorder.ts';
@@ -134,7 +136,7 @@ function describeEffect(effect: Effect): Description {
 function describeCommit(commit: EffectOf<'commit'>): Description {
   // We describe a transaction by one of its writes. We prefer the write to a job's row, which isn't always first: the
   // transaction that gives a job its turn in a group or limit begins with a write to another row.
-  const jobIndex = commit.writes.findIndex(({ key }) => key['sk'] === 'job');
+  const jobIndex = commit.writes.findIndex(({ key }) => isJobRow(key));
   const index = Math.max(0, jobIndex);
   const write = commit.writes[index];
   if (write === undefined) return { target: 'store', text: 'writes nothing' };
@@ -147,7 +149,7 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
     text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}`,
     // These writes are bookkeeping. `mark-reconciled` records that a job has nothing left to send, and a counter row
     // hands out positions in a group, or start times under a rate limit.
-    isDetail: point === 'mark-reconciled' || String(write.key['sk']).startsWith('counter'),
+    isDetail: point === 'mark-reconciled' || String(write.key['sk']).startsWith(counterKey),
   };
 }
 
@@ -169,7 +171,7 @@ function formatWrite(write: StoreWrite): string {
   if (records.length > 0) return `saves ${records.join(', ').replaceAll('#', ' ')}`;
   if (isProgressWrite(write)) return 'reports progress';
   // Adding an `s` turns the kind of write into a verb, such as `puts` or `deletes`.
-  if (write.key['sk'] !== 'job') return `${write.kind}s ${listKeyValues(write.key)[0]}`;
+  if (!isJobRow(write.key)) return `${write.kind}s ${listKeyValues(write.key)[0]}`;
   return write.kind === 'put' ? 'submits' : `${write.kind}s`;
 }
 

@@ -1,6 +1,6 @@
 import type { SQSRecord } from 'aws-lambda';
 import type { Clock, Random } from '../../core/ports/clock.ts';
-import { durations } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
 import { addDuration, type Duration, days, type Instant, zero } from '../../core/time.ts';
 import { compareUtf8 } from '../../core/values/compare-utf8.ts';
 import { SortedList } from '../sorted-list.ts';

@@ -1,5 +1,5 @@
 import type { Backend } from '../../core/ports/backend.ts';
-import { targets } from '../../core/resources/resources.ts';
+import { targets } from '../../core/stored/names.ts';
 import type { PlannedQueue, Topology } from '../../plan/topology.ts';
 import { MemoryQueue, type MemoryQueueSettings } from './fifo-queue.ts';
 import { MemoryTopic, type SendTarget } from './sender.ts';

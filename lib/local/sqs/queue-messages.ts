@@ -11,7 +11,7 @@ import {
   type OutgoingMessage,
   toTypedAttribute,
 } from '../../core/ports/sender.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
+import { sizeLimits } from '../../core/resources/timeouts-and-sizes.ts';
 import { addDuration, type Duration, type Instant, minutes } from '../../core/time.ts';
 import { mapValues } from '../../core/values/json.ts';
 

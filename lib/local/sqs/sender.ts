@@ -14,7 +14,8 @@ import {
   type SendResult,
 } from '../../core/ports/sender.ts';
 import type { Visibility } from '../../core/ports/visibility.ts';
-import { sizeLimits, targets } from '../../core/resources/resources.ts';
+import { sizeLimits } from '../../core/resources/timeouts-and-sizes.ts';
+import { targets } from '../../core/stored/names.ts';
 import type { FaultInjector } from '../faults/faults.ts';
 import type { MemoryQueue } from './fifo-queue.ts';
 import {

@@ -7,7 +7,9 @@ import {
   sqsMaximum,
   visibilityTimeoutFactor,
 } from '../../core/resources/queue-limits.ts';
-import { durations, tables } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
+import { tables } from '../../core/stored/names.ts';
+import { failurePartition, inboxKey } from '../../core/stored/queue-keys.ts';
 import { add, type Duration, multiply, seconds, zero } from '../../core/time.ts';
 import { allowNamed, allowTable, ownQueueName, type Statement } from './statements.ts';
 
@@ -31,7 +33,8 @@ export function allowHandling(id: string): Statement[] {
 
 /** Lets a handler use the DynamoDB rows in which it counts the failures of its messages. */
 export function allowFailureRows(): Statement {
-  return allowTable(tables.messages, ['read', 'update', 'delete'], [`failures#${ownQueueName}#*`]);
+  const partitions = [failurePartition(ownQueueName, '*')];
+  return allowTable(tables.messages, ['read', 'update', 'delete'], partitions);
 }
 
 /**
@@ -41,7 +44,7 @@ export function allowFailureRows(): Statement {
  * its inbox is named after the consumer
  */
 export function allowInbox(names: readonly string[]): Statement {
-  const inboxes = [...names, ownQueueName].map((name) => `inbox#${name}#*`);
+  const inboxes = [...names, ownQueueName].map((name) => inboxKey({ consumer: name, id: '*' }).pk);
   return allowTable(tables.messages, ['read', 'put'], inboxes);
 }
 

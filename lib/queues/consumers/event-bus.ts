@@ -3,7 +3,7 @@ import { isReplayForOthers } from '../../core/cloud-event.ts';
 import { fatal } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { outageError } from '../../core/ports/commit.ts';
-import { busConsumerName, targets } from '../../core/resources/resources.ts';
+import { busConsumerName, targets } from '../../core/stored/names.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import { createHandlerOn } from '../create-handler.ts';

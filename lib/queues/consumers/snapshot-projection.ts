@@ -9,7 +9,7 @@ import type {
   WrittenFields,
 } from '../../core/ports/store.ts';
 import { type PrimaryKey, resolveTable, type TableReference } from '../../core/ports/table.ts';
-import { durations } from '../../core/resources/resources.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { type Instant, timeToLive } from '../../core/time.ts';
 import { copyArgument } from '../../core/values/copy-argument.ts';

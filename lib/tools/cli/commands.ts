@@ -5,7 +5,7 @@
 
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { environmentVariables } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 import { completeCommands } from '../operations/action.ts';
 import { say, type Text } from '../operations/text.ts';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { systemClock } from '../../core/invocation/system-clock.ts';
-import { environmentVariables } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import { seconds } from '../../core/time.ts';
 import { startConsoleServer } from '../console/server.ts';
 import type { ConsoleSource } from '../console/source.ts';

@@ -13,7 +13,7 @@ import { resolveTargets } from '../../aws/settings.ts';
 import { loadNames } from '../../aws/stored-names.ts';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { overrideBackend } from '../../core/ports/backend.ts';
-import { environmentVariables } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import { readDeployedCatalog } from '../../plan/deployed-catalog.ts';

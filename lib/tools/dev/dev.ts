@@ -14,7 +14,7 @@ import { dirname } from 'node:path';
 import pLimit from 'p-limit';
 import { isFailure, unavailable } from '../../core/failures/failure.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
-import { environmentVariables } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import type { Instant } from '../../core/time.ts';
 import { createCatalog } from '../../plan/catalog.ts';
 import type { Topology } from '../../plan/topology.ts';

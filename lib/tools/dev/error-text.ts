@@ -9,10 +9,9 @@ import { dirname, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { listErrors } from '../../core/failures/error-chain.ts';
-import { identifyError } from '../../core/failures/error-ids.ts';
-import { nameError } from '../../core/failures/error-names.ts';
 import { type Failure, isFailure } from '../../core/failures/failure.ts';
 import { createFailureText, truncate } from '../../core/failures/failure-text.ts';
+import { identifyError, nameError } from '../../core/stored/error-ids.ts';
 import { getOwnFile } from '../../plan/own-files.ts';
 import type { ErrorReport } from './events.ts';
 

@@ -4,7 +4,7 @@ import { getErrorName, parseSdkError } from '../../aws/errors.ts';
 import { HttpHandler } from '../../aws/http-handler.ts';
 import { type Failure, fatal, isFailure, transient } from '../../core/failures/failure.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
-import { environmentVariables } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import { type Resource, resourceFailure } from './finding.ts';
 
 // Each service has its own names for the same errors.

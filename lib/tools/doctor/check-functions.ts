@@ -15,7 +15,7 @@ import {
   type LambdaClient,
 } from '@aws-sdk/client-lambda';
 import type { NameMap } from '../../aws/settings.ts';
-import { targets } from '../../core/resources/resources.ts';
+import { targets } from '../../core/stored/names.ts';
 import { type DoctorContext, importEventBridge } from './context.ts';
 import {
   createFinding,

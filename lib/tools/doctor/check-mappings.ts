@@ -10,14 +10,10 @@ import { DescribeTableCommand } from '@aws-sdk/client-dynamodb';
 import { GetEventSourceMappingCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { readFunctionLimits, resolveTargets } from '../../aws/settings.ts';
 import { findDeadLetterArn } from '../../aws/sqs/queues.ts';
+import { containerMapping, environmentVariables } from '../../core/resources/environment.ts';
 import { sqsMaximum, visibilityTimeoutFactor } from '../../core/resources/queue-limits.ts';
 import type { QueueReader } from '../../core/resources/queue-rules.ts';
-import {
-  containerMapping,
-  environmentVariables,
-  tables,
-  targets,
-} from '../../core/resources/resources.ts';
+import { tables, targets } from '../../core/stored/names.ts';
 import { type Duration, seconds, zero } from '../../core/time.ts';
 import {
   checkConcurrency,

@@ -1,5 +1,5 @@
 import { findDeadLetterArn } from '../../aws/sqs/queues.ts';
-import { targets } from '../../core/resources/resources.ts';
+import { targets } from '../../core/stored/names.ts';
 import { listSubscriptions } from './check-targets.ts';
 import { type DoctorContext, importSns } from './context.ts';
 import { collectFindings, createFinding, type Finding, type Resource } from './finding.ts';

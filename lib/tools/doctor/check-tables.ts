@@ -6,17 +6,14 @@ import {
 } from '@aws-sdk/client-dynamodb';
 import { assertNever } from '../../core/assert-never.ts';
 import { isBuiltInTable } from '../../core/ports/table.ts';
-import {
-  environmentVariables,
-  type IndexDefinition,
-  tables,
-} from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import {
   findJobsTableProblems,
   findKeyProblems,
   findTimeToLiveProblem,
   type TableProblem,
 } from '../../core/resources/table-rules.ts';
+import { type IndexDefinition, tables } from '../../core/stored/names.ts';
 import { type DoctorContext, groupById } from './context.ts';
 import {
   collectFindings,

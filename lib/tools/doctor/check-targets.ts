@@ -8,7 +8,8 @@
 
 import { parseTarget } from '../../aws/targets/targets.ts';
 import { assertNever } from '../../core/assert-never.ts';
-import { environmentVariables, needsFifo } from '../../core/resources/resources.ts';
+import { environmentVariables } from '../../core/resources/environment.ts';
+import { needsFifo } from '../../core/resources/queue-rules.ts';
 import { type DoctorContext, groupById, importEventBridge, importSns } from './context.ts';
 import { collectFindings, createFinding, type Finding, type Resource } from './finding.ts';
 

@@ -1,7 +1,8 @@
 import { createClientConfig } from '../../aws/clients.ts';
 import type { Emulator } from '../../aws/emulators.ts';
 import type { DoctorSettings, MonitoringSettings } from '../../aws/settings.ts';
-import { containerMapping, durations } from '../../core/resources/resources.ts';
+import { containerMapping } from '../../core/resources/environment.ts';
+import { durations } from '../../core/resources/timeouts-and-sizes.ts';
 import { formatDuration } from '../../core/time.ts';
 import { explainMissingClients } from '../optional-clients.ts';
 import { type ClockReading, DiagnosticHttpHandler } from './access-errors.ts';

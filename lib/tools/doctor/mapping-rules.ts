@@ -7,7 +7,7 @@
  */
 
 import type { EventSourceMappingConfiguration as MappingSettings } from '@aws-sdk/client-lambda';
-import { relayStreamFilter, targets } from '../../core/resources/resources.ts';
+import { relayStreamFilter, targets } from '../../core/stored/names.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import { createFinding, type Finding, type Resource } from './finding.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { jobIndexes } from '../../../lib/core/resources/resources.ts';
+import { jobIndexes } from '../../../lib/core/stored/names.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import {
   anyStoreCall,

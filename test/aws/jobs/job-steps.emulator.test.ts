@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs, hours } from '../../../lib/index.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../../support/backend.ts';
 import { orderJob } from '../../support/order-job.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
-import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { sizeLimits } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { days } from '../../../lib/index.ts';
 import { senderContract } from '../../support/contract/sender.contract.ts';
 import { standardQueueContract } from '../../support/contract/standard-queue.contract.ts';

@@ -12,7 +12,7 @@ import {
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import type { DoctorSettings } from '../../../lib/aws/settings.ts';
-import { relayStreamFilter } from '../../../lib/core/resources/resources.ts';
+import { relayStreamFilter } from '../../../lib/core/stored/names.ts';
 import { readQueueArn, uniqueName } from './queues.ts';
 import { createTestResources, type TestResources } from './resources.ts';
 import { createZip } from './zip.ts';

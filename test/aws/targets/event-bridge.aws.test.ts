@@ -6,7 +6,7 @@ import {
 } from '@aws-sdk/client-eventbridge';
 import { describe } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
-import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { sizeLimits } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { seconds } from '../../../lib/index.ts';
 import { busContract } from '../../support/contract/bus.contract.ts';
 import {

@@ -5,7 +5,7 @@ import { explainImportError } from '../../../lib/aws/clients.ts';
 import { onAws } from '../../../lib/aws/index.ts';
 import type { GroupId } from '../../../lib/core/ids.ts';
 import type { OutgoingMessage } from '../../../lib/core/ports/sender.ts';
-import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { sizeLimits } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { useFakeCredentials } from '../support/credentials.ts';
 import { type StubResponse, startStubEndpoint } from '../support/stub-endpoint.ts';
 

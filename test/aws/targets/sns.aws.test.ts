@@ -1,7 +1,7 @@
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { describe } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
-import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { sizeLimits } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { seconds } from '../../../lib/index.ts';
 import { senderContract } from '../../support/contract/sender.contract.ts';
 import {

@@ -2,6 +2,7 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { telemetryFormats } from '../../../lib/core/telemetry/formats.ts';
 import {
   correlationReplacer,
@@ -10,7 +11,6 @@ import {
 } from '../../../lib/core/telemetry/index.ts';
 import { milliseconds } from '../../../lib/core/time.ts';
 import { defineJob, defineQueue, fifoHandler, permanent, unavailable } from '../../../lib/index.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { captureJsonLines } from '../../support/capture-json-lines.ts';
 import { contextWithTimeLeft, sqsRecord } from '../../support/sqs-events.ts';

@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
 import { type TracingSettings, tracingObserver } from '../../../lib/core/opentelemetry/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { milliseconds } from '../../../lib/core/time.ts';
 import {
   createJobs,
@@ -13,7 +14,6 @@ import {
   fifoHandler,
   type Observer,
 } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { contextWithTimeLeft, sqsRecord } from '../../support/sqs-events.ts';
 import { getLinkedSpanIds, startTracing } from '../../support/tracing.ts';

@@ -1,9 +1,8 @@
 import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId, historyKey, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob } from '../../../lib/index.ts';
-import { historyKey } from '../../../lib/jobs/engine/history.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { listDataAccess } from '../permissions.ts';
 import { createLanekeeper, customStack, defineEmptyJob, toTemplate } from '../stacks.ts';
 

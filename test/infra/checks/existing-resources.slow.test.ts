@@ -9,7 +9,7 @@ import {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { jobIndexes } from '../../../lib/core/resources/resources.ts';
+import { jobIndexes } from '../../../lib/core/stored/names.ts';
 import { QueueFunction, type QueueFunctionProps } from '../../../lib/infra/index.ts';
 import { type QueueSettings, queueCases } from '../../support/queue-settings.ts';
 import { arn, env, existingStack, importQueues } from '../company-stacks.ts';

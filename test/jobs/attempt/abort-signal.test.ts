@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { type Attempt, createJobs, minutes, seconds } from '../../../lib/index.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {

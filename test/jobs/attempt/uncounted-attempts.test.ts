@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, seconds } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
 import {

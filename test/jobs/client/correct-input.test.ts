@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, permanent } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 
 const mail = defineJob({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { hours, minutes } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { completeWithInput, countJob, runRelay, runTimer } from '../../support/count-job.ts';
 import { advanceClock, deliverLastJobMessage } from '../helpers.ts';
 import { LeasedJob, networks } from '../leased-job.ts';

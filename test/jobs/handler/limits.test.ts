@@ -2,8 +2,8 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { JobAnswer } from '../../../lib/batch/answers.ts';
 import { Failure } from '../../../lib/core/failures/failure.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { type Attempt, defineJob, hours, minutes, seconds, transient } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';
 

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Store, StoreWrite } from '../../../lib/core/ports/store.ts';
+import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
@@ -94,7 +94,7 @@ describe('a completion with the user’s own writes', () => {
     const backend = createTestBackend();
     const job = countJob(async ({ id, complete }) => {
       const jobs = { ...own, name: 'jobs' };
-      return complete({ writes: [{ delete: jobs, key: { sk: 'job', ...jobRowKey(id) } }] });
+      return complete({ writes: [{ delete: jobs, key: jobRowKey(id) }] });
     });
 
     await runJob(backend, job);

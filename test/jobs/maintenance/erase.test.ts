@@ -1,11 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId, historyKey } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs, defineJob, minutes, permanent } from '../../../lib/index.ts';
 import { previewChange } from '../../../lib/jobs/client/operator-actions.ts';
-import { historyKey } from '../../../lib/jobs/engine/history.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { advanceUntilSettled, createUnreliableStore, runRelay } from '../../support/count-job.ts';

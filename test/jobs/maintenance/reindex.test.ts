@@ -2,9 +2,9 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import type { Key, RowChange } from '../../../lib/core/ports/store.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { type Duration, days, defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
 import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { collect } from '../../support/collect.ts';
 

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import {
   createJobs,
   type Duration,
@@ -17,12 +18,7 @@ import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
 import { buildExpiryWrite } from '../../../lib/jobs/maintenance/retention.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import {
-  createJobId,
-  type JobRow,
-  jobRowKey,
-  type RunningJob,
-} from '../../../lib/jobs/row/job-row.ts';
+import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { readRefusedWrites } from '../../../lib/tools/operations/jobs/history.ts';
 import { createContext, createTestBackend } from '../../support/backend.ts';

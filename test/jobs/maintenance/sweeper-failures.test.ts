@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs, defineJob, hours, seconds } from '../../../lib/index.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
 import { advanceClock, deliverLastJobMessage, listKeys } from '../helpers.ts';

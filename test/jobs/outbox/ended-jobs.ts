@@ -1,6 +1,6 @@
 import type { SendResult } from '../../../lib/core/ports/sender.ts';
 import type { Row } from '../../../lib/core/ports/store.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { runJob, runRelay, submit } from '../../support/relay.ts';
 

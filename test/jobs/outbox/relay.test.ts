@@ -1,6 +1,6 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { relayStreamFilter } from '../../../lib/core/resources/resources.ts';
+import { relayStreamFilter } from '../../../lib/core/stored/names.ts';
 import { createJobs, minutes } from '../../../lib/index.ts';
 import { needsRelay, relayHandler } from '../../../lib/jobs/outbox/relay.ts';
 import {

@@ -1,12 +1,12 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Sender } from '../../../lib/core/ports/sender.ts';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import { addDuration, formatIsoTime, type Instant, milliseconds } from '../../../lib/core/time.ts';
 import { type Backend, defineConsumer, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import type { ReplaySettings } from '../../../lib/jobs/outbox/replay.ts';
 import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { createCopyJobRow, storeJobs } from '../../support/copy-job.ts';

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import {
   createContext,

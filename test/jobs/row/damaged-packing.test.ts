@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Row } from '../../../lib/core/ports/store.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs, days, defineJob } from '../../../lib/index.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createContext, createTestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
 import { getFile } from '../../support/job-file.ts';

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { classifyError } from '../../../lib/core/failures/classify-error.ts';
-import { identifyError, parseErrorName } from '../../../lib/core/failures/error-ids.ts';
-import { nameError } from '../../../lib/core/failures/error-names.ts';
+import { identifyError, nameError, parseErrorName } from '../../../lib/core/stored/error-ids.ts';
 import { defineJob, hours, minutes, permanent, seconds, unavailable } from '../../../lib/index.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 

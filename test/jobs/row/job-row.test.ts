@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { shards as allShards } from '../../../lib/core/resources/resources.ts';
-import { createJobId, getShard } from '../../../lib/jobs/row/job-row.ts';
+import { getShard } from '../../../lib/core/stored/index-keys.ts';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
+import { shards as allShards } from '../../../lib/core/stored/names.ts';
 
 describe('the id of a job', () => {
   it('is its name and 32 hex digits of a hash of name and key, and never changes', () => {

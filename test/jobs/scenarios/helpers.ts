@@ -1,5 +1,5 @@
 import type { Row, StoreWrite } from '../../../lib/core/ports/store.ts';
-import { jobIndexes, tables } from '../../../lib/core/resources/resources.ts';
+import { jobIndexes, tables } from '../../../lib/core/stored/names.ts';
 import { countRowBytes } from '../../../lib/core/values/dynamodb-json.ts';
 import { assembleParts, type SimulationHooks } from '../../../lib/local/assemble.ts';
 import type { LocalSettings } from '../../../lib/local/local-environment.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { WrittenFields } from '../../../lib/core/ports/store.ts';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import { days, defineJob, hours, type Job, minutes } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import type { LocalEnvironment } from '../../../lib/local/local-environment.ts';
 import { byCustomer, describeJob, range, request, task } from '../../support/tasks.ts';
 import { startMetered } from './helpers.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import {
   type Attempt,
   days,
@@ -11,7 +12,6 @@ import {
   seconds,
 } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import {
   byCustomer,

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { isJobRow } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs, defineJob } from '../../../lib/index.ts';
 import { replayEvents } from '../../../lib/jobs/outbox/replay.ts';
-import { isJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { createTestBackend } from '../../support/backend.ts';
 
 const grouped = defineJob({

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import {
   createJobs,
   days,
@@ -9,7 +10,6 @@ import {
   seconds,
   transient,
 } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../../lib/local/start-local.ts';
 import { defineOrdered } from '../../support/ordered-job.ts';
 import { byCustomer, describeJob, range, request, submitEach, task } from '../../support/tasks.ts';

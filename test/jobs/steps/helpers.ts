@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import type { CommitResult, StoreWrite } from '../../../lib/core/ports/store.ts';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { type Attempt, createJobs, type Duration, defineJob } from '../../../lib/index.ts';
 import { getDefinition } from '../../../lib/jobs/definition/job-definition.ts';
 import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/engine/malformed-rows.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/waits/notifications.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';

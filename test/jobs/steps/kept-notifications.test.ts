@@ -2,8 +2,8 @@ import { days, defineConsumer, defineJob, hours, minutes } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 
 /** A bug fails an order before its wait. The consumer is that of the guide, whose refunds have an idempotency key. */
 async function failPaidOrder(paid: string) {

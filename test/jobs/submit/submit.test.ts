@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import {
   advanceUntilSettled,

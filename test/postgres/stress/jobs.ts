@@ -5,8 +5,9 @@ import type { Postgres } from 'lanekeeper/postgres';
 import type { PoolClient } from 'pg';
 import * as v from 'valibot';
 import type { Row, Store } from '../../../lib/core/ports/store.ts';
-import { tables } from '../../../lib/core/resources/resources.ts';
-import { isJobRow, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
+import { isJobRow } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
+import { type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { listRecords } from '../../../lib/jobs/row/records.ts';
 import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 

@@ -3,7 +3,7 @@
 import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
 import type { Backend } from '../../../lib/core/ports/backend.ts';
 import type { OutgoingMessage } from '../../../lib/core/ports/sender.ts';
-import { targets } from '../../../lib/core/resources/resources.ts';
+import { targets } from '../../../lib/core/stored/names.ts';
 import { prepareSends } from '../../../lib/postgres/deliver.ts';
 import { Drain } from '../../../lib/postgres/drain.ts';
 import type { PostgresDefinition } from '../../../lib/postgres/postgres-api.ts';

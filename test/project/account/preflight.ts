@@ -2,7 +2,7 @@ import { GetAccountSettingsCommand } from '@aws-sdk/client-lambda';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
 import { getErrorName } from '../../../lib/aws/errors.ts';
-import { emulatorAccount } from '../../../lib/core/resources/resources.ts';
+import { emulatorAccount } from '../../../lib/core/resources/environment.ts';
 import { explainAccessError } from '../../../lib/tools/doctor/access-errors.ts';
 import { listLeftovers } from './clean-up.ts';
 import { type Clients, explainDenial, formatError, isDenial, isOnEmulator } from './clients.ts';

@@ -4,7 +4,7 @@
 // roles-and-runtime.emulator.test.ts lets iam-simulate judge a sample of the same calls.
 
 import { queueNameFromArn } from '../../../lib/batch/sqs-messages.ts';
-import { targets } from '../../../lib/core/resources/resources.ts';
+import { targets } from '../../../lib/core/stored/names.ts';
 import type { WrapBackend } from '../../../lib/local/compute/sandbox.ts';
 import { toFunctionName } from '../../../lib/local/local-topology.ts';
 import {

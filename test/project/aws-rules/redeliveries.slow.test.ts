@@ -5,7 +5,7 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Backend } from '../../../lib/core/ports/backend.ts';
-import { busConsumerName, targets } from '../../../lib/core/resources/resources.ts';
+import { busConsumerName, targets } from '../../../lib/core/stored/names.ts';
 import {
   defineConsumer,
   defineJob,

@@ -2,7 +2,7 @@
 // our roles, and AWS's runtime interface client runs our bundles. Neither knows service control policies or timeouts.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { arn } from '../../infra/company-stacks.ts';
 import { runCli } from '../../support/cli.ts';
 import { Account } from '../stacks/account.ts';

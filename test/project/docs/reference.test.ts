@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { durations, sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { durations, sizeLimits } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { days, minutes } from '../../../lib/core/time.ts';
 import { jobSizes } from '../../../lib/jobs/constants.ts';
 import { commands } from '../../../lib/tools/cli/commands.ts';

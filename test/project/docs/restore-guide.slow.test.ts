@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import type { Row } from '../../../lib/core/ports/store.ts';
+import { createJobId, isJobRow } from '../../../lib/core/stored/job-keys.ts';
 import { marshall, unmarshall } from '../../../lib/core/values/dynamodb-json.ts';
 import {
   days,
@@ -15,7 +16,6 @@ import {
   type Job,
   minutes,
 } from '../../../lib/index.ts';
-import { createJobId, isJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { findOrInstallProgram } from '../../../scripts/find-program.ts';
 import {
   loadPurchase,

@@ -6,8 +6,9 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
 import { type JobId, parseGroupId } from '../../../lib/core/ids.ts';
 import { readText } from '../../../lib/core/ports/bucket.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { type Backend, createJobs, days, type Job, minutes } from '../../../lib/index.ts';
-import { createJobId, jobRowKey, readJobRow } from '../../../lib/jobs/row/job-row.ts';
+import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { readStackResources } from '../../../lib/tools/operations/aws/stack-outputs.ts';
 import { lintTemplates } from '../../infra/cfn-lint.ts';
 import {

@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util';
 import type { Context } from 'aws-lambda';
 import { exportJob } from '../../../functions/export/job.ts';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import {
   type Backend,
   createJobs,
@@ -18,7 +19,6 @@ import {
 } from '../../../lib/index.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { describeConfig } from '../../../lib/plan/config/describe-config.ts';
 import { createTopology } from '../../../lib/plan/topology.ts';
 import { runBuiltInFunctions } from '../../../lib/tools/dev/built-in-functions.ts';

@@ -1,4 +1,4 @@
-import { durations } from '../../../lib/core/resources/resources.ts';
+import { durations } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { isCancelOfFailure, isSave, rowRules } from '../simulation/checkers/check-rows.ts';
 import type { RowTransition } from '../simulation/checkers/checker.ts';

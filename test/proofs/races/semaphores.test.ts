@@ -1,12 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { StoreWrite } from '../../../lib/core/ports/store.ts';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import { days, hours } from '../../../lib/index.ts';
 import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { updateJob } from '../../../lib/jobs/engine/engine.ts';
 import { buildTransition } from '../../../lib/jobs/engine/job-writes.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { grouped, groupedAndLimited, limited, race, rated } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';
 

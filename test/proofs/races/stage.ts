@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { OutgoingMessage, SendResult } from '../../../lib/core/ports/sender.ts';
-import { tables, targets } from '../../../lib/core/resources/resources.ts';
+import { isJobRow } from '../../../lib/core/stored/job-keys.ts';
+import { tables, targets } from '../../../lib/core/stored/names.ts';
 import { addDuration, zero } from '../../../lib/core/time.ts';
 import {
   type Backend,
@@ -15,7 +16,7 @@ import { parseJobRowOrThrow } from '../../../lib/jobs/engine/malformed-rows.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../../../lib/jobs/outbox/relay.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
-import { isJobRow, type JobRow } from '../../../lib/jobs/row/job-row.ts';
+import type { JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { Envelope } from '../../../lib/core/cloud-event.ts';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import type { Gap } from '../../../lib/core/telemetry/telemetry-event.ts';
 import {
   defineConsumer,
@@ -11,7 +12,6 @@ import {
   permanent,
   snapshotProjection,
 } from '../../../lib/index.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import type { OnGap } from '../../../lib/queues/consumers/delta-settings.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { Envelope } from '../../../lib/core/cloud-event.ts';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import { defineConsumer, minutes } from '../../../lib/index.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';

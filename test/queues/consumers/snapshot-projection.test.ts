@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Envelope } from '../../../lib/core/cloud-event.ts';
-import { durations } from '../../../lib/core/resources/resources.ts';
+import { durations } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { defineConsumer, snapshotProjection } from '../../../lib/index.ts';
 import type { SnapshotChange } from '../../../lib/queues/consumers/snapshot-projection.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parseDeadLetterReason } from '../../../lib/batch/retries/dead-letter.ts';
-import { deadLetterAttribute } from '../../../lib/batch/sqs-messages.ts';
+import { deadLetterAttribute } from '../../../lib/core/stored/names.ts';
 import { splitLines, withoutPreview } from '../../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 

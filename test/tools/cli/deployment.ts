@@ -1,9 +1,8 @@
 import { EventEmitter, once } from 'node:events';
 import type { JobId } from '../../../lib/core/ids.ts';
+import { historyKey, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { addDuration, subtractDuration } from '../../../lib/core/time.ts';
 import { type Backend, createJobs, type JobView, minutes, permanent } from '../../../lib/index.ts';
-import { historyKey } from '../../../lib/jobs/engine/history.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { context } from '../../aws/support/fixtures.ts';
 import { readJobMessageRecord, reconcileStoredJob } from '../../aws/support/job-message-record.ts';

@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import * as z from 'zod';
 import type { Row } from '../../../lib/core/ports/store.ts';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import { defineConsumer, defineJob, defineQueue, minutes, seconds } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import type { Shell } from '../../../lib/tools/cli/command.ts';
 import { runCli } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { JobId } from '../../../lib/core/ids.ts';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { minutes } from '../../../lib/index.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { createCli } from '../../support/cli.ts';
 import { countJob } from '../../support/count-job.ts';

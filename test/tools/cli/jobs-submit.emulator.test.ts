@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { createCliDeployment, readJobRow } from './deployment.ts';
 
 const { backend, lanekeeper } = await createCliDeployment();

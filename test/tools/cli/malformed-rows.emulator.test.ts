@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { parseJsonLines } from '../../support/cli.ts';
 import { createCliDeployment, createQueuedJob } from './deployment.ts';
 

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { tables } from '../../../lib/core/resources/resources.ts';
+import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../lib/core/stored/names.ts';
 import {
   days,
   defineJob,
@@ -11,7 +12,6 @@ import {
   seconds,
   transient,
 } from '../../../lib/index.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { commands } from '../../../lib/tools/cli/commands.ts';
 import { wrapText } from '../../../lib/tools/cli/format.ts';
 import { createCli, splitLines } from '../../support/cli.ts';

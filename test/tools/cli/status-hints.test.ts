@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { days, defineJob, hours, minutes } from '../../../lib/index.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { reconcileStoredJob } from '../../aws/support/job-message-record.ts';
 import { awkwardKey, startOperator } from './on-call.ts';
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll } from 'vitest';
-import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { sizeLimits } from '../../../lib/core/resources/timeouts-and-sizes.ts';
 import { planQueue } from '../../../lib/plan/topology.ts';
 import { drainQueue } from '../../local/queues.ts';
 import { bucketContract } from '../../support/contract/bucket.contract.ts';

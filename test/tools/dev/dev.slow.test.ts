@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { createFolder, type Project, startProject, waitUntil } from './project.ts';
 
 /** The tests submit with this definition. The code that runs is in `copyJobSource`. */

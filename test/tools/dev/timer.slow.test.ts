@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
+import { scheduleRowKey } from '../../../lib/core/stored/schedule-keys.ts';
 import { createJobs, days, defineJob } from '../../../lib/index.ts';
-import { scheduleRowKey } from '../../../lib/jobs/schedules/schedule-rows.ts';
 import { startProject, waitUntil } from './project.ts';
 
 /** The test submits with this definition. The code that runs is in `config`. */

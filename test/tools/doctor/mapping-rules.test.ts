@@ -1,6 +1,6 @@
 import type { EventSourceMappingConfiguration } from '@aws-sdk/client-lambda';
 import { describe, expect, it } from 'vitest';
-import { relayStreamFilter } from '../../../lib/core/resources/resources.ts';
+import { relayStreamFilter } from '../../../lib/core/stored/names.ts';
 import { checkMappingSettings } from '../../../lib/tools/doctor/mapping-rules.ts';
 
 const arn = (service: string, name: string) => `arn:aws:${service}:eu-west-1:123456789012:${name}`;

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import {
   days,
   defineJob,
@@ -9,7 +10,6 @@ import {
   transient,
 } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
 import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
 import { readOverview } from '../../../lib/tools/operations/overview.ts';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, defineQueue, hours, minutes, seconds } from '../../../lib/index.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { applyResend } from '../../../lib/tools/operations/events.ts';
 import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
 import type { GroupView } from '../../../lib/tools/operations/jobs/views.ts';

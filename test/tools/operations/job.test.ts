@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';

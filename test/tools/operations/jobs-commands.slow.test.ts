@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, hours, minutes, permanent } from '../../../lib/index.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { createCli, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';
 import { startProject, transfer, wrapStore } from './project.ts';
 

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import type { Row } from '../../../lib/core/ports/store.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import {
   defineJob,
   defineQueue,
@@ -9,7 +10,6 @@ import {
   minutes,
   permanent,
 } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { describeAlarm, type PlannedAlarm } from '../../../lib/plan/alarms.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
 import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, minutes } from '../../../lib/index.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { createCli } from '../../support/cli.ts';
 import { payout, startProject } from './project.ts';
 

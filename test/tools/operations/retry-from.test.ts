@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, permanent } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
-import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
 import { payout, startProject, toWords, transfer } from './project.ts';

@@ -1,9 +1,10 @@
 // How a command selects jobs: by `NAME KEY`, by an id, or by `NAME` and filters.
 
 import { fatal } from '../../../core/failures/failure.ts';
-import { parseJobName, tables } from '../../../core/resources/resources.ts';
+import { createJobId, parseJobName } from '../../../core/stored/job-keys.ts';
+import { tables } from '../../../core/stored/names.ts';
 import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
-import { createJobId, type JobRow } from '../../../jobs/row/job-row.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import {
   type JobFilters,
   selectJobs,

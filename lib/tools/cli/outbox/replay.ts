@@ -3,7 +3,8 @@
  * `prepareReplay` only counts the events. We show that preview, ask the operator, and then call `send`.
  */
 
-import { busConsumerName, durations } from '../../../core/resources/resources.ts';
+import { durations } from '../../../core/resources/timeouts-and-sizes.ts';
+import { busConsumerName } from '../../../core/stored/names.ts';
 import { elapsed, formatIsoTime } from '../../../core/time.ts';
 import {
   prepareReplay,

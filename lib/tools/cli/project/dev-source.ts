@@ -1,7 +1,7 @@
 import { DevConnection } from '../../../aws/dev-client/connection.ts';
 import { createDevQueueAdmin } from '../../../aws/dev-client/ports.ts';
 import { onAws } from '../../../aws/on-aws.ts';
-import { environmentVariables } from '../../../core/resources/resources.ts';
+import { environmentVariables } from '../../../core/resources/environment.ts';
 import type { Source } from '../../operations/source.ts';
 import type { Shell } from '../command.ts';
 import { findRunningDev } from './dev-files.ts';

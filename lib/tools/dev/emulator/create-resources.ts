@@ -23,8 +23,8 @@ import {
   resolveTable,
   type TableReference,
 } from '../../../core/ports/table.ts';
-import { jobIndexes, tables } from '../../../core/resources/resources.ts';
 import { formatKeys } from '../../../core/resources/table-rules.ts';
+import { jobIndexes, tables } from '../../../core/stored/names.ts';
 import { toSeconds } from '../../../core/time.ts';
 import type { PlannedQueue } from '../../../plan/topology.ts';
 import { DiagnosticHttpHandler } from '../../doctor/access-errors.ts';

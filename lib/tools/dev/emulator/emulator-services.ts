@@ -11,7 +11,7 @@ import { onAws } from '../../../aws/on-aws.ts';
 import { createReceiverClient, openReceiver } from '../../../aws/sqs/receiver.ts';
 import type { Backend } from '../../../core/ports/backend.ts';
 import type { QueueAdmin } from '../../../core/ports/queue-admin.ts';
-import { tables, targets } from '../../../core/resources/resources.ts';
+import { tables, targets } from '../../../core/stored/names.ts';
 import { formatCatalogJobs } from '../../../plan/deployed-catalog.ts';
 import { formatEnvironment } from '../../../plan/environment.ts';
 import type { Topology } from '../../../plan/topology.ts';

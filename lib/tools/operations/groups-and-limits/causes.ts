@@ -7,8 +7,8 @@
  * for. A cause has *offers*, which are actions such as retry or cancel that the console shows as buttons.
  */
 
+import { isGroupSemaphore } from '../../../core/stored/semaphore-keys.ts';
 import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
-import { isGroupSemaphore } from '../../../jobs/row/waiter-keys.ts';
 import { describeAwaitedEvent, findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';

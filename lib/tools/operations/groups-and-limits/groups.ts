@@ -6,8 +6,8 @@
  * The semaphore's *front* is the holder together with the first waiting jobs.
  */
 
-import { parseJobName } from '../../../core/resources/resources.ts';
-import { formatSemaphoreKey } from '../../../jobs/definition/semaphore-settings.ts';
+import { parseJobName } from '../../../core/stored/job-keys.ts';
+import { formatSemaphoreKey } from '../../../core/stored/semaphore-keys.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { readDue } from '../indexes.ts';
 import { readSemaphoreFront } from '../jobs/semaphore-front.ts';

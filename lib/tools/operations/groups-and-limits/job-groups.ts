@@ -7,9 +7,9 @@
  */
 
 import type { Store } from '../../../core/ports/store.ts';
+import { isGroupSemaphore } from '../../../core/stored/semaphore-keys.ts';
 import type { Instant } from '../../../core/time.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { isGroupSemaphore } from '../../../jobs/row/waiter-keys.ts';
 import { findAwaitedEvent } from '../events.ts';
 import type { DueItem } from '../indexes.ts';
 import { findGroup, nameFailure } from '../jobs/phrases.ts';

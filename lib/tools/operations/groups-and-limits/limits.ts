@@ -6,11 +6,10 @@
  * keys has a single semaphore, whose limit key is the empty string.
  */
 
-import { formatSemaphoreKey } from '../../../jobs/definition/semaphore-settings.ts';
+import { formatSemaphoreKey, getSemaphoreName } from '../../../core/stored/semaphore-keys.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueItem, readDue } from '../indexes.ts';
-import { getSemaphoreName } from '../jobs/phrases.ts';
 import { describeSemaphoreFront, readSemaphoreFront } from '../jobs/semaphore-front.ts';
 import type { LimitKeyView, LimitsQuery, LimitView } from '../jobs/views.ts';
 import { joinResults, mapResult, type ReadResult, success, tryRead } from '../read-result.ts';

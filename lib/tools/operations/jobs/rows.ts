@@ -1,7 +1,7 @@
 import { fatal } from '../../../core/failures/failure.ts';
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
-import { parseJobName } from '../../../core/resources/resources.ts';
+import { parseJobName } from '../../../core/stored/job-keys.ts';
 import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatError } from '../format.ts';

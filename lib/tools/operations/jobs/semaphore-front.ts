@@ -8,12 +8,12 @@
 
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
+import { parseHolder, slotPrefix, waiterPrefix } from '../../../core/stored/semaphore-keys.ts';
 import type { Instant } from '../../../core/time.ts';
 import { toFields } from '../../../core/values/fields.ts';
 import { maxConcurrency } from '../../../jobs/definition/semaphore-settings.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { asJob, waiterPrefix } from '../../../jobs/row/waiter-keys.ts';
-import { parseHolder, slotPrefix } from '../../../jobs/semaphores/semaphore.ts';
+import { asJob } from '../../../jobs/row/waiter-keys.ts';
 import { queryRows } from '../indexes.ts';
 import { cutOff, type ReadSuccess } from '../read-result.ts';
 import { requireJob } from './rows.ts';

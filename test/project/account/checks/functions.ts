@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { InvokeCommand } from '@aws-sdk/client-lambda';
 import { SendMessageBatchCommand, SendMessageCommand } from '@aws-sdk/client-sqs';
-import { tables, targets } from '../../../../lib/core/resources/resources.ts';
+import { tables, targets } from '../../../../lib/core/stored/names.ts';
+import { failureRowKey } from '../../../../lib/core/stored/queue-keys.ts';
 import { minutes } from '../../../../lib/index.ts';
-import { failureRowKey, parseFailureRow } from '../../../../lib/queues/failure-rows.ts';
+import { parseFailureRow } from '../../../../lib/queues/failure-rows.ts';
 import { fragile, log, stalled, stalledTimeout } from '../app/definitions.ts';
 import { type Assumption, formatSeconds, NotChecked, outlast, waitFor } from '../assumption.ts';
 import { type Context, expectLog, runCli, submitGroup, waitForSuccess } from '../context.ts';

@@ -7,7 +7,7 @@ import {
 import { DeleteObjectCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { AssumeRoleCommand } from '@aws-sdk/client-sts';
-import { listIndex, tables, targets } from '../../../../lib/core/resources/resources.ts';
+import { listIndex, tables, targets } from '../../../../lib/core/stored/names.ts';
 import { mebibyte, multipartSize } from '../../../aws/support/fixtures.ts';
 import { task } from '../app/definitions.ts';
 import type { Assumption } from '../assumption.ts';

@@ -6,7 +6,7 @@ import {
   SendMessageBatchCommand,
   SendMessageCommand,
 } from '@aws-sdk/client-sqs';
-import { targets } from '../../../../lib/core/resources/resources.ts';
+import { targets } from '../../../../lib/core/stored/names.ts';
 import { minutes } from '../../../../lib/index.ts';
 import { createFifoQueue, readQueueArn, waitForMessages } from '../../../aws/support/queues.ts';
 import { type Behaviour, log } from '../app/definitions.ts';

@@ -4,11 +4,12 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand } from '@aws-sdk/client-lambda';
-import { tables } from '../../../../lib/core/resources/resources.ts';
+import { listDueKeys } from '../../../../lib/core/stored/index-keys.ts';
+import { jobRowKey } from '../../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../../lib/core/stored/names.ts';
 import { days, minutes, seconds } from '../../../../lib/index.ts';
-import { listDueKeys } from '../../../../lib/jobs/engine/due.ts';
 import type { SweepReport } from '../../../../lib/jobs/maintenance/sweeper.ts';
-import { jobRowKey, readJobRow } from '../../../../lib/jobs/row/job-row.ts';
+import { readJobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { findUnpublished } from '../../../../lib/tools/operations/events.ts';
 import { scheduled, task } from '../app/definitions.ts';
 import { type Assumption, waitFor } from '../assumption.ts';

@@ -61,7 +61,7 @@ export const ofLimits: readonly Assumption[] = [
     claim:
       'A DynamoDB partition accepts 1,000 write units a second. An SQS FIFO queue looks for messages to deliver among its first 120,000 messages',
     source: 'The quotas of DynamoDB and SQS',
-    code: 'lib/core/resources/resources.ts',
+    code: 'lib/core/stored/names.ts',
     method: 'A test of load would cost more than this one may',
   },
   {
@@ -70,7 +70,7 @@ export const ofLimits: readonly Assumption[] = [
       'A Lambda function that SQS invokes through an event source mapping may run for up to 30 minutes. The limit was 15 minutes until AWS raised it in November 2026',
     source:
       'Changelog of the AWS SDK for Go, Lambda 1.118.0, which speaks of functions that are invoked by events',
-    code: 'lib/core/resources/resources.ts',
+    code: 'lib/core/resources/timeouts-and-sizes.ts',
     method: 'It would take longer than the whole test',
   },
   {

@@ -1,6 +1,7 @@
-import { durations } from '../../../../lib/core/resources/resources.ts';
+import { durations } from '../../../../lib/core/resources/timeouts-and-sizes.ts';
+import { parseCandidateKey } from '../../../../lib/core/stored/s3-keys.ts';
 import { days } from '../../../../lib/core/time.ts';
-import { parseCandidateKey, stepValueKey } from '../../../../lib/jobs/candidates.ts';
+import { stepValueKey } from '../../../../lib/jobs/candidates.ts';
 import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { listRecords } from '../../../../lib/jobs/row/records.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';

@@ -1,7 +1,7 @@
-import { durations } from '../../../../lib/core/resources/resources.ts';
+import { durations } from '../../../../lib/core/resources/timeouts-and-sizes.ts';
+import { getIncarnationPrefix } from '../../../../lib/core/stored/s3-keys.ts';
 import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
-import { getIncarnationPrefix } from '../../../../lib/jobs/row/row-format.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { toRecordedJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import { listKeysToKeep } from './check-files.ts';

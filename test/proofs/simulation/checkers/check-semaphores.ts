@@ -1,10 +1,9 @@
-import { durations, tables } from '../../../../lib/core/resources/resources.ts';
+import { durations } from '../../../../lib/core/resources/timeouts-and-sizes.ts';
+import { tables } from '../../../../lib/core/stored/names.ts';
+import { counterKey, slotKey, waiterPrefix } from '../../../../lib/core/stored/semaphore-keys.ts';
 import { elapsed, seconds } from '../../../../lib/core/time.ts';
 import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
-import { waiterPrefix } from '../../../../lib/jobs/row/waiter-keys.ts';
-import { counterKey } from '../../../../lib/jobs/semaphores/counter.ts';
-import { slotKey } from '../../../../lib/jobs/semaphores/semaphore.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { readLocalJobs } from '../../../../lib/local/start-local.ts';
 import { type Checker, findWrittenJobs, isClaim, isJobWorker, type JobChange } from './checker.ts';

@@ -1,4 +1,4 @@
-import { durations } from '../../../../lib/core/resources/resources.ts';
+import { durations } from '../../../../lib/core/resources/timeouts-and-sizes.ts';
 import { elapsed, type Instant } from '../../../../lib/core/time.ts';
 import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { findRecord, type WaitRecord } from '../../../../lib/jobs/row/records.ts';

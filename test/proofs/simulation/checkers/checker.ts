@@ -1,7 +1,8 @@
 import type { JobId } from '../../../../lib/core/ids.ts';
-import { tables } from '../../../../lib/core/resources/resources.ts';
+import { jobRowKey } from '../../../../lib/core/stored/job-keys.ts';
+import { tables } from '../../../../lib/core/stored/names.ts';
 import type { TelemetryEvent } from '../../../../lib/core/telemetry/telemetry-event.ts';
-import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
+import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { Faults } from '../../../../lib/local/faults/faults.ts';
 import type { Effect } from '../../../../lib/local/recorder.ts';

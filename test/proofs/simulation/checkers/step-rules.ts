@@ -1,14 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isUserRecordField } from '../../../../lib/core/stored/step-keys.ts';
 import { maxTime } from '../../../../lib/core/time.ts';
 import { createJobView } from '../../../../lib/jobs/client/job-view.ts';
 import { jobSizes } from '../../../../lib/jobs/constants.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
-import {
-  findRecord,
-  isUserRecordField,
-  listRecords,
-  type WaitRecord,
-} from '../../../../lib/jobs/row/records.ts';
+import { findRecord, listRecords, type WaitRecord } from '../../../../lib/jobs/row/records.ts';
 import type { RowRules, RowTransition } from './checker.ts';
 
 /** The invariants of the steps, waits and notifications in a job's row. */

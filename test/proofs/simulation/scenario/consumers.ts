@@ -1,10 +1,10 @@
+import { jobRowKey } from '../../../../lib/core/stored/job-keys.ts';
 import {
   defineConsumer,
   deltaProjection,
   type EventOf,
   snapshotProjection,
 } from '../../../../lib/index.ts';
-import { jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { definePlainTable } from '../../../support/tables.ts';
 import { discardedKey, eraseFamily, temporaryKey } from './erasing.ts';

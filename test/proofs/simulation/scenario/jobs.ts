@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { JobAnswer } from '../../../../lib/batch/answers.ts';
 import { assertNever } from '../../../../lib/core/assert-never.ts';
+import { jobRowKey } from '../../../../lib/core/stored/job-keys.ts';
 import {
   type Attempt,
   days,
@@ -12,7 +13,7 @@ import {
   permanent,
   seconds,
 } from '../../../../lib/index.ts';
-import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
+import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { Usable } from '../../../../lib/jobs/tables/uses.ts';
 import { crashWorker } from '../../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';

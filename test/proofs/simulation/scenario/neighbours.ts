@@ -1,7 +1,7 @@
 // Workloads in which healthy work shares a process, a group or an invocation with other work, and must not pay for it.
 
+import { createJobId } from '../../../../lib/core/stored/job-keys.ts';
 import { hours, zero } from '../../../../lib/core/time.ts';
-import { createJobId } from '../../../../lib/jobs/row/job-row.ts';
 import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { type Action, delayFirstPoll, idle, type Picker } from './actions.ts';
 import { jobs } from './jobs.ts';

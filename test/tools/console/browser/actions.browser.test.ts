@@ -2,7 +2,7 @@
 
 import { type Duration, minutes, seconds } from 'lanekeeper';
 import { describe, it, onTestFinished } from 'vitest';
-import { createJobId } from '../../../../lib/jobs/row/job-row.ts';
+import { createJobId } from '../../../../lib/core/stored/job-keys.ts';
 import { shareDeadLetterQueue, startShop } from '../../operations/queue-shop.ts';
 import { serve, useBrowser } from './open-console.ts';
 import { sceneAddresses, startScene } from './scene.ts';

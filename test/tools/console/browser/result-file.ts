@@ -1,7 +1,7 @@
 import { defineJob, type Job } from 'lanekeeper';
 import * as v from 'valibot';
 import { onTestFinished } from 'vitest';
-import { createJobId } from '../../../../lib/jobs/row/job-row.ts';
+import { createJobId } from '../../../../lib/core/stored/job-keys.ts';
 import { startLocalSource } from '../../../support/local-source.ts';
 
 /** Runs a job that writes the file `Müller 1.out`. Returns the source, and the address of the job's page. */

@@ -1,5 +1,5 @@
 import { type Duration, hours, minutes, seconds } from 'lanekeeper';
-import { createJobId } from '../../../../lib/jobs/row/job-row.ts';
+import { createJobId } from '../../../../lib/core/stored/job-keys.ts';
 import type { LocalEnvironment } from '../../../../lib/local/index.ts';
 import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 import type { Source } from '../../../../lib/tools/operations/source.ts';

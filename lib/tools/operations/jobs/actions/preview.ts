@@ -3,9 +3,10 @@
 
 import { assertNever } from '../../../../core/assert-never.ts';
 import type { JobId } from '../../../../core/ids.ts';
+import { createJobId } from '../../../../core/stored/job-keys.ts';
 import { checkReason, decideOperatorAction } from '../../../../jobs/client/operator-actions.ts';
 import { readJobOrThrow, readWellFormedJob } from '../../../../jobs/engine/malformed-rows.ts';
-import { createJobId, type JobRow } from '../../../../jobs/row/job-row.ts';
+import type { JobRow } from '../../../../jobs/row/job-row.ts';
 import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';
 import { requireSameJob } from '../../../../jobs/submit/same-job.ts';
 import { type ActionOutcome, formatCommand, type Preview } from '../../action.ts';

@@ -1,3 +1,4 @@
+import { recordField } from '../../../../core/stored/step-keys.ts';
 import type { Instant } from '../../../../core/time.ts';
 import {
   buildTransition,
@@ -5,7 +6,7 @@ import {
   type Transition,
 } from '../../../../jobs/engine/job-writes.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
-import { listRecords, recordField } from '../../../../jobs/row/records.ts';
+import { listRecords } from '../../../../jobs/row/records.ts';
 import { wake } from '../../../../jobs/transitions.ts';
 
 /** Whether the job is in a sleep, or waits for a notification. */
