@@ -1,5 +1,5 @@
 import { toFields } from '../core/values/fields.ts';
-import { isWellFormed, parseReceivedJson } from '../core/values/json.ts';
+import { parseReceivedJson } from '../core/values/json.ts';
 import { parseJsonBody } from './parse-body.ts';
 
 /**
@@ -13,7 +13,7 @@ export function findJobKey(body = ''): string | undefined {
     if (!String(source).startsWith('/lanekeeper/') || typeof key !== 'string') return undefined;
     // We save the key in the DynamoDB row that counts a message's failures. If a forged key made DynamoDB refuse that
     // row, the failure would not be counted.
-    return key.length <= 1_024 && isWellFormed(key) ? key : undefined;
+    return key.length <= 1_024 && key.isWellFormed() ? key : undefined;
   } catch {
     return undefined;
   }

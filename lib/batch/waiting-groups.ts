@@ -7,7 +7,7 @@
  * all of group A first, and the time ran out before B1, Lambda would repeat A2 and A3 although they have finished.
  */
 
-import { countLeading, groupBy } from '../core/lists.ts';
+import { countLeading } from '../core/lists.ts';
 import type { Batch } from './run-batch.ts';
 
 /** Messages that must run one after another. */
@@ -53,5 +53,7 @@ export class WaitingGroups<M> {
 
 /** Groups the messages by `orderKey`, and keeps their order. A message without a key is a group of its own. */
 export function splitIntoGroups<M>({ messages, orderKey }: Batch<M>): Group<M>[] {
-  return [...groupBy(messages, (message) => orderKey(message) ?? message).values()];
+  const groups = Map.groupBy(messages, (message) => orderKey(message) ?? message);
+  // The type of `Map.groupBy` doesn't say that no group is empty.
+  return [...groups.values()] as Group<M>[];
 }

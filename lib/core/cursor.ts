@@ -12,6 +12,7 @@ export function createCursor<Item>(read: () => AsyncGenerator<Item>): Cursor<Ite
   return {
     [Symbol.asyncIterator]: read,
     async toArray() {
+      // On Node.js 22, `Array.fromAsync` would lose the caller's `AsyncLocalStorage` context after the first item.
       const items: Item[] = [];
       for await (const item of read()) items.push(item);
       return items;

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { fatal } from './failures/failure.ts';
-import { countBytes, isWellFormed } from './values/json.ts';
+import { countBytes } from './values/json.ts';
 
 /** The key of a field that exists only for the compiler. */
 export declare const brand: unique symbol;
@@ -56,7 +56,7 @@ export function checkKeyText(text: unknown, code: string, subject: string): stri
   if (typeof text !== 'string') throw invalid(text === null ? 'null' : typeof text);
   if (text === '') throw invalid('an empty one');
   if (countBytes(text) > maxKeyBytes) throw invalid(`${countBytes(text)} bytes. Use its hash`);
-  if (!isWellFormed(text))
+  if (!text.isWellFormed())
     throw invalid(
       'a string with half of a Unicode character, such as an emoji that was cut in two. Call toWellFormed() on the string',
     );

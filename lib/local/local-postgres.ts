@@ -180,10 +180,8 @@ const canEndTransaction = ({ state, sleepingMocks }: FaultGate): boolean =>
 
 /** Returns `killed`, a promise that rejects if the worker crashes. A transaction reacts to it by rolling back. */
 function watchForKill(gate: FaultGate | undefined) {
-  let stopWatching = (): void => {};
-  const killed = new Promise<never>((_, reject) => {
-    if (gate) stopWatching = gate.onKill(() => reject(new Error(`${gate.name} crashed`)));
-  });
+  const { promise: killed, reject } = Promise.withResolvers<never>();
+  const stopWatching = gate?.onKill(() => reject(new Error(`${gate.name} crashed`))) ?? (() => {});
   // A single statement doesn't await `killed`, so we have to prevent an unhandled rejection.
   killed.catch(() => {});
   return { killed, stopWatching };

@@ -22,7 +22,6 @@ import {
   createTestBackend,
   type TestBackend,
 } from '../support/backend.ts';
-import { collect } from '../support/collect.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
@@ -58,7 +57,7 @@ const textMetadata = { contentType: 'text/plain' };
 const failedResponse = { batchItemFailures: [{ itemIdentifier: 'A1' }] };
 const errorCode = (error: unknown) => (isFailure(error) ? error.code : String(error));
 
-const listKeys = (backend: Backend) => collect(backend.bucket.list(''));
+const listKeys = (backend: Backend) => Array.fromAsync(backend.bucket.list(''));
 
 describe('an invocation that resumes after its timeout, before its timers fire', () => {
   it('sends no request of the job and does not complete it', async () => {

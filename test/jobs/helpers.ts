@@ -9,7 +9,6 @@ import {
   createSqsEvent,
   type TestBackend,
 } from '../support/backend.ts';
-import { collect } from '../support/collect.ts';
 import { type countJob, runRelay, runTimer } from '../support/count-job.ts';
 
 export type CountJob = ReturnType<typeof countJob>;
@@ -44,4 +43,5 @@ export async function deliverLastJobMessage(backend: TestBackend, job: Job, time
   return createHandlerOn(job, backend)(createSqsEvent(record), createContext(backend, timeout));
 }
 
-export const listKeys = (bucket: Bucket, prefix = 'results/') => collect(bucket.list(prefix));
+export const listKeys = (bucket: Bucket, prefix = 'results/') =>
+  Array.fromAsync(bucket.list(prefix));

@@ -15,7 +15,6 @@ import {
 import { FaultInjector, type FaultTarget, type Service } from '../../lib/local/faults/faults.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { createTestBackend } from '../support/backend.ts';
-import { collect } from '../support/collect.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceSync } from './queues.ts';
 
@@ -204,7 +203,7 @@ describe('a fault target', () => {
     expect(await steps(() => sandboxBackend.bucket.head('a'))).toBe(2);
     expect(await steps(() => sandboxBackend.bucket.delete('a'))).toBe(2);
     expect(await steps(() => upload(sandboxBackend))).toBe(4);
-    expect(await steps(() => collect(sandboxBackend.bucket.list('results/')))).toBe(2);
+    expect(await steps(() => Array.fromAsync(sandboxBackend.bucket.list('results/')))).toBe(2);
   });
 });
 
@@ -336,16 +335,19 @@ describe('an outage', () => {
     'a commit': { service: 'dynamodb', call: ({ store }) => store.commit([putRow]) },
     'a query': {
       service: 'dynamodb',
-      call: ({ store }) => collect(store.query(tables.messages, { pk: 'a' })),
+      call: ({ store }) => Array.fromAsync(store.query(tables.messages, { pk: 'a' })),
     },
     'a scan': {
       service: 'dynamodb',
-      call: ({ store }) => collect(store.scan(tables.messages)),
+      call: ({ store }) => Array.fromAsync(store.scan(tables.messages)),
     },
     'an upload': { service: 's3', call: (backend) => upload(backend, 'results/new') },
     'a HEAD request': { service: 's3', call: ({ bucket }) => bucket.head('results/a') },
-    'a download': { service: 's3', call: ({ bucket }) => collect(bucket.open('results/a')) },
-    'a list': { service: 's3', call: ({ bucket }) => collect(bucket.list('results/')) },
+    'a download': {
+      service: 's3',
+      call: ({ bucket }) => Array.fromAsync(bucket.open('results/a')),
+    },
+    'a list': { service: 's3', call: ({ bucket }) => Array.fromAsync(bucket.list('results/')) },
     'a deletion': { service: 's3', call: ({ bucket }) => bucket.delete('results/a') },
   };
   const names = Object.entries(calls).map(([name, { service }]) => ({ name, service }));

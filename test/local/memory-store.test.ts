@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import type { Key, Row, StoreWrite } from '../../lib/core/ports/store.ts';
 import { jobIndexes } from '../../lib/core/stored/names.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { collect } from '../support/collect.ts';
 
 const limit = 400 * 1024;
 
@@ -163,7 +162,9 @@ describe('a store in memory', () => {
   it('answers from old indexes until the last of their pauses has ended', async () => {
     const store = new MemoryStore({ own: { indexes: jobIndexes } });
     const readTimes = async () =>
-      (await collect(store.query('own', { pk: 'x', index: 'due' }))).map(({ dueAt }) => dueAt);
+      (await Array.fromAsync(store.query('own', { pk: 'x', index: 'due' }))).map(
+        ({ dueAt }) => dueAt,
+      );
     await store.commit([put({ dueKey: 'x', dueAt: 1 })]);
     const endFirst = store.pauseIndexes();
     const endSecond = store.pauseIndexes();

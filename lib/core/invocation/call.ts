@@ -9,14 +9,12 @@ export interface Call {
 export type Watched<T> = Promise<T> & { readonly isAwaited: boolean; onFirstAwait?: () => void };
 
 export function createCall(): Call {
-  let settlers!: Omit<Call, 'promise'>;
-  const promise = new WatchedPromise((resolve, reject) => {
-    settlers = { resolve, reject };
-  });
+  const { promise: created, resolve, reject } = WatchedPromise.withResolvers();
+  const promise = created as WatchedPromise;
   // The code may await the promise later. An unhandled rejection would kill the process, with all its other jobs.
   promise.catch(() => {});
   promise.isAwaited = false;
-  return { promise, ...settlers };
+  return { promise, resolve, reject };
 }
 
 /** Notices that it is awaited by overriding `then`, which `await`, `catch` and `Promise.all` all call. */

@@ -14,7 +14,7 @@ import {
   parseNumber,
 } from './dynamodb-number.ts';
 import { toFields } from './fields.ts';
-import { countBytes, isBytes, isWellFormed, mapValues } from './json.ts';
+import { countBytes, isBytes, mapValues } from './json.ts';
 import type { ValueFormat } from './values.ts';
 
 /** A value in DynamoDB's JSON format. `B` is base64 text, as in Lambda's stream events. */
@@ -117,7 +117,7 @@ export const rowFormat: ValueFormat = {
 export const formatWithoutSets: ValueFormat & Required<Pick<ValueFormat, 'judgeName'>> = {
   maxDepth,
   judge(value) {
-    if (typeof value === 'string') return isWellFormed(value) || `has ${halfCharacter}`;
+    if (typeof value === 'string') return value.isWellFormed() || `has ${halfCharacter}`;
     if (!isNumeric(value)) return value === null || typeof value === 'boolean' || isBytes(value);
     if (typeof value === 'number' && !Number.isFinite(value)) return false;
     return (
@@ -128,7 +128,7 @@ export const formatWithoutSets: ValueFormat & Required<Pick<ValueFormat, 'judgeN
   judgeName(name) {
     if (name === '')
       return 'is a field whose name is an empty string, which DynamoDB refuses. Rename the field';
-    return isWellFormed(name) ? undefined : `has a name with ${halfCharacter}`;
+    return name.isWellFormed() ? undefined : `has a name with ${halfCharacter}`;
   },
 };
 

@@ -51,12 +51,6 @@ export const isBytes = (value: unknown): value is Uint8Array =>
 export const isPromise = (value: unknown): value is Promise<unknown> =>
   value instanceof Promise || toFields(value)[Symbol.toStringTag] === 'Promise';
 
-/** Whether UTF-8 can carry a text. It can't if `slice` has cut a character such as an emoji in half. */
-export const isWellFormed = (text: string): boolean => !/[\ud800-\udfff]/u.test(text);
-
-/** Replaces each half of a character with U+FFFD. Use it only for texts that people read. */
-export const toWellFormed = (text: string): string => text.replace(/[\ud800-\udfff]/gu, '\uFFFD');
-
 /** Returns the size of a text in UTF-8. */
 export const countBytes = (text: string): number => Buffer.byteLength(text);
 

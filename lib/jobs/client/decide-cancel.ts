@@ -4,7 +4,6 @@
  */
 
 import type { Instant } from '../../core/time.ts';
-import { toWellFormed } from '../../core/values/json.ts';
 import { listNeededKeys } from '../candidates.ts';
 import { addPastAttempt, stoppedByOperator } from '../engine/history.ts';
 import { extendChange } from '../engine/job-writes.ts';
@@ -43,7 +42,7 @@ function decideCancelRequest(
   now: Instant,
 ): OperatorDecision {
   if (job.cancelRequestedAt !== undefined) return { result: 'already' };
-  return buildDecision('requested', job, requestCancel(now, reason && toWellFormed(reason)), now);
+  return buildDecision('requested', job, requestCancel(now, reason?.toWellFormed()), now);
 }
 
 /**

@@ -9,7 +9,6 @@ import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { hashInput } from '../../core/stored/hashes.ts';
 import type { Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
-import { toWellFormed } from '../../core/values/json.ts';
 import { listNeededKeys } from '../candidates.ts';
 import { hasSpaceForEvent } from '../engine/event-sizes.ts';
 import { extendChange } from '../engine/job-writes.ts';
@@ -119,7 +118,7 @@ export function decideRetryOfOpenJob(job: JobRow, action: Retry, now: Instant): 
 }
 
 function addReason(change: JobChange, reason: string | undefined): JobChange {
-  return extendChange(change, { set: { retryReason: reason && toWellFormed(reason) } });
+  return extendChange(change, { set: { retryReason: reason?.toWellFormed() } });
 }
 
 /** Refuses to give an open job another input. The job's current input is accepted, so that a repeated call succeeds. */

@@ -1,6 +1,5 @@
 import { settingFailure } from '../../core/failures/failure.ts';
 import { isName } from '../../core/ids.ts';
-import { groupBy } from '../../core/lists.ts';
 import type { Job } from '../job.ts';
 import { getDefinition } from './job-definition.ts';
 
@@ -13,7 +12,7 @@ export function getQueueName(job: Job): string {
 export function groupByQueue(jobs: readonly Job[]): ReadonlyMap<string, readonly Job[]> {
   for (const job of jobs)
     if (getQueueName(job) !== job.name) checkSharedQueue(job, getQueueName(job), jobs);
-  return groupBy(jobs, getQueueName);
+  return Map.groupBy(jobs, getQueueName);
 }
 
 /** The command line accepts a job's name in place of its queue's name, so one name must not stand for two queues. */

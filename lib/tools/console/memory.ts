@@ -3,7 +3,6 @@
  * simulates AWS in memory, because the real SQS can't list its messages, and the real DynamoDB would need a scan.
  */
 
-import { groupBy } from '../../core/lists.ts';
 import type { Row } from '../../core/ports/store.ts';
 import {
   isCursorKey,
@@ -33,7 +32,7 @@ const maxRows = 100;
 /** Lists the first messages of the first groups of each queue, in the order of their delivery. */
 export function listWaitingMessages(memory: Memory, now: Instant) {
   return memory.listQueues().map((queue) => {
-    const groups = groupBy(queue.messages(), ({ group }) => group);
+    const groups = Map.groupBy(queue.messages(), ({ group }) => group);
     const firstGroups = [...groups].slice(0, maxGroups).map(([group, messages]) => ({
       group,
       count: messages.length,

@@ -185,11 +185,10 @@ export class DevServer implements AsyncDisposable {
 
   /**
    * Returns whether the code may depend on a file. We assume that it does after a failed load, because the fix may be a
-   * new file that the code couldn't import. We also assume so if no imports are known, because Node.js doesn't report
-   * them before version 22.15.
+   * new file that the code couldn't import.
    */
   #mayBeImported(file: string): boolean {
-    return this.#importedFiles.has(file) || this.#isWaitingForFix || this.#importedFiles.size === 0;
+    return this.#importedFiles.has(file) || this.#isWaitingForFix;
   }
 
   #reportLoadFailure(error: unknown): void {

@@ -6,7 +6,7 @@
  * - If stdin has a *task* (JSON that says where the queues and tables are), the process also runs the handlers.
  */
 
-import * as module from 'node:module';
+import { enableCompileCache, registerHooks } from 'node:module';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
@@ -32,7 +32,7 @@ process.on('message', (message: ServerMessage) => {
   if (message.kind === 'stop') shutdown.abort();
 });
 process.on('disconnect', () => process.exit());
-module.enableCompileCache?.();
+enableCompileCache();
 exitWithParent();
 
 const run = await load().catch((error) =>
@@ -103,7 +103,7 @@ async function load() {
  * includes the files that a handler imports later, while it runs.
  */
 function reportImports(): void {
-  module.registerHooks?.({
+  registerHooks({
     resolve(specifier, context, resolveNext) {
       const result = resolveNext(specifier, context);
       if (result.url.startsWith('file:') && !result.url.includes('/node_modules/'))

@@ -99,13 +99,11 @@ export function superviseWorker(settings: ProcessSettings, task: WorkerTask) {
   const shutdown = new AbortController();
   const { signal } = shutdown;
   let current: ChildProcess | undefined;
-  let onStart = (_loaded: ChildProcess | undefined): void => {};
-  const firstStart = new Promise<boolean>((resolve) => {
-    onStart = (loaded) => {
-      current = loaded;
-      resolve(loaded !== undefined);
-    };
-  });
+  const { promise: firstStart, resolve } = Promise.withResolvers<boolean>();
+  function onStart(loaded: ChildProcess | undefined): void {
+    current = loaded;
+    resolve(loaded !== undefined);
+  }
   async function keepRunning(): Promise<void> {
     while (!signal.aborted) {
       await runWorker(settings, task, signal, onStart);

@@ -10,7 +10,6 @@ import {
   createTestBackend,
   type TestBackend,
 } from '../../support/backend.ts';
-import { collect } from '../../support/collect.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
@@ -53,7 +52,7 @@ describe('the record of a refused write', () => {
 });
 
 const readMessagesTable = ({ backend }: LocalEnvironment) =>
-  collect(backend.store.scan('messages'));
+  Array.fromAsync(backend.store.scan('messages'));
 
 /** Freezes a worker before its completion, and thaws it after another worker has completed the job. */
 async function runStaleWorker(

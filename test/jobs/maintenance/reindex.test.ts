@@ -6,7 +6,6 @@ import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { type Duration, days, defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
 import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
-import { collect } from '../../support/collect.ts';
 
 /** Holds its group lock until it gets a notification. */
 const payout = defineJob({
@@ -28,7 +27,7 @@ const note = defineJob({
 
 const keyOf = (name: string, key: string) => jobRowKey(createJobId(name, key));
 
-const scan = ({ backend }: LocalEnvironment) => collect(backend.store.scan('jobs'));
+const scan = ({ backend }: LocalEnvironment) => Array.fromAsync(backend.store.scan('jobs'));
 
 const edit = ({ backend }: LocalEnvironment, key: Key, change: RowChange) =>
   backend.store.commit([{ table: 'jobs', key, when: [], ...change }]);

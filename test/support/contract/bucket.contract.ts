@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Bucket, readText } from '../../../lib/core/ports/bucket.ts';
 import { days, seconds } from '../../../lib/core/time.ts';
-import { collect } from '../collect.ts';
 
 export interface BucketFixture {
   readonly bucket: Bucket;
@@ -280,4 +279,4 @@ export function bucketContract(name: string, open: () => Promise<BucketFixture>)
   });
 }
 
-const listKeys = (bucket: Bucket, prefix: string) => collect(bucket.list(prefix));
+const listKeys = (bucket: Bucket, prefix: string) => Array.fromAsync(bucket.list(prefix));

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Key, Row, Store, StoreCondition, StoreWrite } from '../../../lib/core/ports/store.ts';
 import { LongDecimal } from '../../../lib/core/values/dynamodb-number.ts';
-import { collect } from '../collect.ts';
 
 /** A store with the tables `own` and `jobs`. The second has the indexes of `jobIndexes`. */
 export interface StoreFixture {
@@ -389,14 +388,14 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
       );
 
       expect(commit.kind).toBe('committed');
-      expect(await collect(store.query('own', { pk }))).toHaveLength(100);
+      expect(await Array.fromAsync(store.query('own', { pk }))).toHaveLength(100);
     });
 
     it('queries a partition in the order of its sort keys, from startAt on', async () => {
       const { store, put, pk } = await setUp();
       for (const sk of ['b', 'Z', 'a', 'ü']) await store.commit([put({ sk_: sk }, sk)]);
       const order = async (query: object) =>
-        (await collect(store.query('own', { pk, ...query }))).map(({ sk }) => sk);
+        (await Array.fromAsync(store.query('own', { pk, ...query }))).map(({ sk }) => sk);
 
       expect(await order({})).toEqual(['Z', 'a', 'b', 'ü']);
       expect(await order({ startAt: 'b' })).toEqual(['b', 'ü']);
@@ -406,7 +405,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
       const { store, put, pk } = await setUp();
       for (const sk of ['\u{1f600}', '\uff5e']) await store.commit([put({}, sk)]);
 
-      const order = (await collect(store.query('own', { pk }))).map(({ sk }) => sk);
+      const order = (await Array.fromAsync(store.query('own', { pk }))).map(({ sk }) => sk);
 
       expect(order).toEqual(['\uff5e', '\u{1f600}']);
     });
@@ -422,7 +421,9 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
         ...part,
       });
       const readIndex = async () =>
-        (await collect(store.query('jobs', { pk, index: 'due' }))).map(({ dueAt }) => dueAt);
+        (await Array.fromAsync(store.query('jobs', { pk, index: 'due' }))).map(
+          ({ dueAt }) => dueAt,
+        );
 
       await store.commit([change({ set: { dueKey: pk, dueAt: 1 } })]);
       const begun = await readIndex();
@@ -448,7 +449,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
       await store.commit([job('soon', { dueKey: pk, dueAt: 3 })]);
       await store.commit([job('unmarked', {})]);
 
-      const rows = await collect(store.query('jobs', { pk, index: 'due' }));
+      const rows = await Array.fromAsync(store.query('jobs', { pk, index: 'due' }));
 
       expect(rows).toEqual([
         { pk, sk: 'soon', dueKey: pk, dueAt: 3 },
@@ -464,7 +465,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
         await store.commit([{ kind: 'put', table: 'jobs', key, fields, when: [] }]);
       }
 
-      const rows = await collect(store.query('jobs', { pk, index: 'due', endAt: 20 }));
+      const rows = await Array.fromAsync(store.query('jobs', { pk, index: 'due', endAt: 20 }));
 
       expect(rows).toEqual([
         { pk, sk: 'row-3', dueKey: pk, dueAt: 3 },
@@ -477,7 +478,7 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
       const names = Array.from({ length: 9 }, (_, i) => `s${i}`);
       for (const sk of names) await store.commit([put({}, sk)]);
 
-      const rows = (await collect(store.scan('own'))).filter((row) => row['pk'] === pk);
+      const rows = (await Array.fromAsync(store.scan('own'))).filter((row) => row['pk'] === pk);
 
       expect(rows.map(({ sk }) => sk).sort()).toEqual(names);
     });

@@ -12,7 +12,6 @@ import { addDuration, minutes } from '../../../lib/core/time.ts';
 import { createJobs, createTables, defineJob, defineTable } from '../../../lib/index.ts';
 import { planQueue } from '../../../lib/plan/topology.ts';
 import { drainQueue } from '../../local/queues.ts';
-import { collect } from '../../support/collect.ts';
 import { createSqsClient, openBackend, serveServices } from './services.ts';
 
 const served = await serveServices();
@@ -89,7 +88,7 @@ describe('onAws() with LANEKEEPER_DEV', () => {
     for (const key of keys)
       await services.store.commit([{ kind: 'put', table: 'own', key, fields: {}, when: [] }]);
 
-    expect(await collect(backend.store.query('own', { pk: 'long' }))).toEqual(keys);
+    expect(await Array.fromAsync(backend.store.query('own', { pk: 'long' }))).toEqual(keys);
   });
 });
 

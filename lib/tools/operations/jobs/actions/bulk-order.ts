@@ -5,7 +5,6 @@
  */
 
 import type { JobId } from '../../../../core/ids.ts';
-import { groupBy } from '../../../../core/lists.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
 
 /** The jobs of a sequence are changed one after the other. */
@@ -65,7 +64,7 @@ export function planCancel(jobs: readonly JobRow[]): readonly Round[] {
 export function splitByGroup(jobs: readonly JobRow[]): readonly Sequence[] {
   // A job's `incarnation` is a ULID that was generated when the job was submitted, and ULIDs sort by time.
   const sorted = jobs.toSorted((a, b) => (a.incarnation < b.incarnation ? -1 : 1));
-  return [...groupBy(sorted, ({ group, id }) => group ?? id).values()];
+  return [...Map.groupBy(sorted, ({ group, id }) => group ?? id).values()];
 }
 
 /** Works out how these jobs are related. Parents and children that are not in `jobs` are ignored. */
