@@ -1,3 +1,4 @@
+import { eventSourcePrefix } from '../core/stored/message-ids.ts';
 import { toFields } from '../core/values/fields.ts';
 import { parseReceivedJson } from '../core/values/json.ts';
 import { parseJsonBody } from './parse-body.ts';
@@ -10,7 +11,7 @@ import { parseJsonBody } from './parse-body.ts';
 export function findJobKey(body = ''): string | undefined {
   try {
     const { source, key } = toFields(unwrapEvent(body));
-    if (!String(source).startsWith('/lanekeeper/') || typeof key !== 'string') return undefined;
+    if (!String(source).startsWith(eventSourcePrefix) || typeof key !== 'string') return undefined;
     // We save the key in the DynamoDB row that counts a message's failures. If a forged key made DynamoDB refuse that
     // row, the failure would not be counted.
     return key.length <= 1_024 && key.isWellFormed() ? key : undefined;

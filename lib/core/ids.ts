@@ -1,4 +1,4 @@
-// The types of our ids, and the functions that validate, encode and hash the keys and names that users choose.
+// The types of our ids, and the functions that validate and hash the keys and names that users choose.
 
 import { hash } from 'node:crypto';
 import { fatal } from './failures/failure.ts';
@@ -63,7 +63,7 @@ export function checkKeyText(text: unknown, code: string, subject: string): stri
   return text;
 }
 
-/** Hashes the UTF-8 bytes of a text, and returns lower-case hex digits. */
+/** Hashes the UTF-8 bytes of a text, and returns lower-case hex digits. The formulas in core/stored depend on both. */
 export const sha256 = (text: string): string => hash('sha256', text);
 
 /** Returns the MD5 checksum of a text or of bytes, in lower-case hex digits. */

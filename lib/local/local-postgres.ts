@@ -9,12 +9,12 @@
  */
 
 import { randomUUID } from 'node:crypto';
+import { wakeUpGroup } from '../core/stored/message-ids.ts';
 import { targets } from '../core/stored/names.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { type Duration, seconds } from '../core/time.ts';
 import type { Host } from '../postgres/database.ts';
 import type { PostgresDefinition } from '../postgres/postgres-api.ts';
-import { wakeUpGroup } from '../postgres/waker.ts';
 import type { LocalParts } from './assemble.ts';
 import type { FaultGate } from './faults/fault-gate.ts';
 import { requireStarted } from './local-jobs.ts';

@@ -5,9 +5,9 @@
  */
 
 import { fatal, isFailure } from '../core/failures/failure.ts';
-import type { GroupId } from '../core/ids.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { OutgoingMessage } from '../core/ports/sender.ts';
+import { wakeUpGroup } from '../core/stored/message-ids.ts';
 import { targets } from '../core/stored/names.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Instant } from '../core/time.ts';
@@ -15,9 +15,6 @@ import { seconds } from '../core/time.ts';
 import { createEarlySend } from '../jobs/engine/early-send.ts';
 import type { Send } from '../jobs/engine/send-batches.ts';
 import type { Host } from './database.ts';
-
-/** All wake-ups share this message group, so only one relay runs at a time, and it needs one database connection. */
-export const wakeUpGroup = 'relay' as GroupId;
 
 /**
  * The timeout of the relay's function, and the visibility timeout of its queue.

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createHandler, onAws } from '../../lib/aws/index.ts';
 import { overrideBackend } from '../../lib/core/ports/backend.ts';
+import { wakeUpGroup } from '../../lib/core/stored/message-ids.ts';
 import { type Backend, defineQueue } from '../../lib/index.ts';
 import { planQueue } from '../../lib/plan/topology.ts';
 import {
@@ -14,7 +15,6 @@ import {
   postgresRelayHandler,
   postgresSchema,
 } from '../../lib/postgres/index.ts';
-import { wakeUpGroup } from '../../lib/postgres/waker.ts';
 import { createResources } from '../../lib/tools/dev/emulator/create-resources.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import { startMiniStack } from '../../scripts/emulators/ministack.ts';

@@ -15,6 +15,7 @@ import type {
   SelfManagedKafkaEvent,
 } from 'aws-lambda';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
+import { formatStreamRecordId } from '../../core/stored/message-ids.ts';
 import type { Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
 import { parseOrRound, unmarshall } from '../../core/values/dynamodb-json.ts';
@@ -114,7 +115,10 @@ function parseKinesisEvent(event: KinesisStreamEvent): readonly StreamRecord<'ki
     requireField(kinesis.partitionKey, 'kinesis.partitionKey', index);
     const id = record.eventID || position;
     const unpacked = unpackRecords(kinesis.data)?.map((fields, number) =>
-      parseKinesisRecord({ ...record, kinesis: { ...kinesis, ...fields } }, `${id}:${number}`),
+      parseKinesisRecord(
+        { ...record, kinesis: { ...kinesis, ...fields } },
+        formatStreamRecordId(id, number),
+      ),
     );
     return unpacked ?? parseKinesisRecord(record, id);
   });
@@ -202,8 +206,9 @@ function parseKafkaRecord(
       `the "offset" of each Kafka record in partition ${partition} must be an integer of at least 0, got ${JSON.stringify(offset)}`,
     );
   const key = typeof record.key === 'string' ? decodeBase64(record.key) : undefined;
+  const id = formatStreamRecordId(partition, offset);
   return {
-    message: { id: `${partition}:${offset}`, key, sentAt: record.timestamp as Instant, record },
+    message: { id, key, sentAt: record.timestamp as Instant, record },
     // The key stays base64 here, because different binary keys can decode to the same text.
     orderKey: JSON.stringify([partition, record.key ?? null]),
     position: { partition, offset },

@@ -49,3 +49,7 @@ export const formatErrorKey = (name: string, partition: ErrorPartition, shard: n
 /** Returns the `errorKey` of each shard of a partition. */
 export const listErrorKeys = (name: string, partition: ErrorPartition): readonly string[] =>
   shards.map((shard) => formatErrorKey(name, partition, shard));
+
+/** Whether an `errorKey` belongs to this partition, whatever the job's name and the shard. */
+export const isErrorKeyOf = (partition: ErrorPartition, errorKey: string | undefined): boolean =>
+  errorKey?.includes(`#${partition}#`) === true;

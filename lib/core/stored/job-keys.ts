@@ -17,8 +17,13 @@ export type Incarnation = Readonly<Record<'id' | 'incarnation', string>>;
  * that was already submitted would create a second job.
  */
 export function createJobId(jobName: string, key: string): JobId {
-  return `${jobName}-${sha256(`${jobName}\n${key}`).slice(0, 32)}` as JobId;
+  return formatJobId(jobName, sha256(`${jobName}\n${key}`).slice(0, 32));
 }
+
+export const formatJobId = (jobName: string, hash: string): JobId => `${jobName}-${hash}` as JobId;
+
+/** Returns the hash in a job's id. A parent job stores only this part of each child's id. */
+export const parseJobHash = (id: JobId): string => id.slice(-32);
 
 /** Returns the job's name from its id, which consists of the name, a hyphen and 32 more characters. */
 export const parseJobName = (id: string): string => id.replace(/-.{32}$/, '');
@@ -64,3 +69,13 @@ export const historyKey = (id: JobId): string => `history#${id}`;
 
 /** How the sort keys of a job's history begin. Operators would not see the rows that have another prefix. */
 export const historyPrefixes = { failure: 'failure#', refusal: 'refused#' } as const;
+
+/** Returns the key of the row that describes a failed attempt. A job reuses these rows, which `number` tells apart. */
+export function failedAttemptKey(id: JobId, number: number): RowKey {
+  return { pk: historyKey(id), sk: `${historyPrefixes.failure}${number}` };
+}
+
+/** Returns the key of the row that describes a write that an attempt tried to make after it had lost its job. */
+export function refusedWriteKey(id: JobId, attemptId: string): RowKey {
+  return { pk: historyKey(id), sk: `${historyPrefixes.refusal}${attemptId}` };
+}

@@ -20,6 +20,13 @@ export function createEventId({ id, incarnation }: Incarnation, sequence: number
   return `${id}:${incarnation}:${sequence}`;
 }
 
+/** Returns the `type` of a job's event, such as `invoice.succeeded`. Consumers select their events by this type. */
+export const formatEventType = (jobName: string, eventName: string): string =>
+  `${jobName}.${eventName}`;
+
+/** The `source` of an event is this prefix, followed by the job's name. Users may filter events by their source. */
+export const eventSourcePrefix = '/lanekeeper/';
+
 /**
  * Returns the id of a *job message*, which tells a worker to run a job. `version` is the job's version when it was
  * queued. With another id, SQS would not recognize a second copy of the message.
@@ -62,3 +69,16 @@ export function createRedriveId(
  */
 export const formatOutboxGroup = (groupName: string, groupKey: string): string =>
   `${groupName}/${groupKey}`;
+
+/**
+ * The message group of all messages that wake the relay of the PostgreSQL outbox. Because they share it, only one relay
+ * runs at a time, and it needs one database connection.
+ */
+export const wakeUpGroup = 'relay' as GroupId;
+
+/**
+ * Returns the id of a stream's record from its Kafka partition and offset, or from the aggregated Kinesis record that
+ * contains it and its index there. Users pass this id to other services as an idempotency key.
+ */
+export const formatStreamRecordId = (container: string, position: number): string =>
+  `${container}:${position}`;

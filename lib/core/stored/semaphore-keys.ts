@@ -16,6 +16,9 @@ export function formatSemaphoreKey(kind: 'group' | 'limit', name: string, key = 
 export const isGroupSemaphore = (semaphoreKey: string): boolean =>
   semaphoreKey.startsWith('group#');
 
+export const isLimitSemaphore = (semaphoreKey: string): boolean =>
+  semaphoreKey.startsWith('limit#');
+
 /** Returns the name of the group or the limit from the partition key of its semaphore. */
 export const getSemaphoreName = (semaphoreKey: string): string => semaphoreKey.split('#')[1] ?? '';
 

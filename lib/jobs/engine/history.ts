@@ -12,7 +12,7 @@ import type { Failure } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { StoreWrite } from '../../core/ports/store.ts';
 import { durations } from '../../core/resources/timeouts-and-sizes.ts';
-import { historyKey, historyPrefixes } from '../../core/stored/job-keys.ts';
+import { failedAttemptKey, refusedWriteKey } from '../../core/stored/job-keys.ts';
 import { tables } from '../../core/stored/names.ts';
 import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts';
 import type { Superseded } from '../fencing.ts';
@@ -56,7 +56,7 @@ export function buildFailureWrite(
 ): StoreWrite {
   return {
     table: tables.messages,
-    key: { pk: historyKey(id), sk: `${historyPrefixes.failure}${generation % maxKeptAttempts}` },
+    key: failedAttemptKey(id, generation % maxKeptAttempts),
     when: [],
     kind: 'put',
     fields: {
@@ -81,7 +81,7 @@ export function buildRefusalWrite(
 ): StoreWrite {
   return {
     table: tables.messages,
-    key: { pk: historyKey(job.id), sk: `${historyPrefixes.refusal}${job.attemptId}` },
+    key: refusedWriteKey(job.id, job.attemptId),
     when: [],
     kind: 'put',
     fields: {

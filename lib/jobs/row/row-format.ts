@@ -13,7 +13,7 @@
 import type { PromotedFile, StoredEvent } from '../../core/cloud-event.ts';
 import type { Row } from '../../core/ports/store.ts';
 import type { Incarnation } from '../../core/stored/job-keys.ts';
-import { createEventId } from '../../core/stored/message-ids.ts';
+import { createEventId, formatEventType } from '../../core/stored/message-ids.ts';
 import { getIncarnationPrefix } from '../../core/stored/s3-keys.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import type { ChangedFields, JobRow } from './job-row.ts';
@@ -88,7 +88,7 @@ function unpackEvent(job: JobRow, event: PackedEvent): StoredEvent {
     ...(json !== undefined && { data: tryParseJson(json) }),
     id: createEventId(job, seq),
     sequence: seq,
-    type: `${job.name}.${name}`,
+    type: formatEventType(job.name, name),
     version: ver,
     generation: gen,
   };

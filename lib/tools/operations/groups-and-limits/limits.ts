@@ -6,7 +6,11 @@
  * keys has a single semaphore, whose limit key is the empty string.
  */
 
-import { formatSemaphoreKey, getSemaphoreName } from '../../../core/stored/semaphore-keys.ts';
+import {
+  formatSemaphoreKey,
+  getSemaphoreName,
+  isLimitSemaphore,
+} from '../../../core/stored/semaphore-keys.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueItem, readDue } from '../indexes.ts';
@@ -70,7 +74,7 @@ async function readLimit(
   }
   // A job may also be waiting for its group, which has a semaphore too.
   const belongsToLimit = (semaphoreId: string) =>
-    semaphoreId.startsWith('limit#') && getSemaphoreName(semaphoreId) === name;
+    isLimitSemaphore(semaphoreId) && getSemaphoreName(semaphoreId) === name;
   const semaphoreIds =
     'key' in target
       ? success([formatSemaphoreKey('limit', name, target.key)])
