@@ -13,7 +13,7 @@ import type { Instant } from '../../../core/time.ts';
 import { toFields } from '../../../core/values/fields.ts';
 import { maxConcurrency } from '../../../jobs/definition/semaphore-settings.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import { asJob } from '../../../jobs/row/waiter-keys.ts';
+import { asJob } from '../../../jobs/row/waiter-rows.ts';
 import { queryRows } from '../indexes.ts';
 import { cutOff, type ReadSuccess } from '../read-result.ts';
 import { requireJob } from './rows.ts';
