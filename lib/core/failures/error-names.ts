@@ -1,4 +1,4 @@
-import { nameError } from '../stored/error-ids.ts';
+import { nameError } from '../stored/error-names.ts';
 import type { FailureText } from './failure-text.ts';
 
 export type Described = Pick<FailureText, 'code' | 'message'> & Partial<FailureText>;

@@ -22,7 +22,7 @@ import type { TraceContext } from '../cloud-event.ts';
 import { formatStack } from '../failures/error-stack.ts';
 import type { Instrument, Observer, TracedWork } from '../ports/backend.ts';
 import { checkSettingNames } from '../setting-names.ts';
-import { nameError } from '../stored/error-ids.ts';
+import { nameError } from '../stored/error-names.ts';
 import { targets } from '../stored/names.ts';
 import { parseResourceName, telemetryFormats } from '../telemetry/formats.ts';
 import type { TelemetryEvent } from '../telemetry/telemetry-event.ts';

@@ -1,17 +1,10 @@
 /*
- * The names and ids of errors. A failed job's row and a dead letter store them, so they must never change (see
- * names.ts). Otherwise one error would be counted as two, and a retry by its id would miss some of its jobs.
+ * The ids of errors. A failed job's row stores one, so they must never change (see names.ts). Otherwise one error would
+ * be counted as two, and a retry by its id would miss some of its jobs.
  */
 
 import { sha256 } from '../ids.ts';
-
-/** The parts of a failure from which we derive its name and its id. */
-interface ErrorTraits {
-  readonly code: string;
-  readonly message: string;
-  readonly facts?: Readonly<Record<string, unknown>> | undefined;
-  readonly expected?: boolean | undefined;
-}
+import { type ErrorTraits, nameError } from './error-names.ts';
 
 /**
  * Returns the id by which failures are counted, retried and cancelled together: a name and a hash, as in
@@ -25,25 +18,6 @@ export function identifyError(failure: ErrorTraits): string {
   const words = name === failure.code ? [] : listFixedWords(failure.message);
   const traits = [...words, findHost(failure), failure.expected && '(expected)'].filter(Boolean);
   return `${name}.${sha256(traits.join(' ')).slice(0, 6)}`;
-}
-
-/** The codes that we give to errors without one. The message then begins with the error's name. */
-const standInCodes: readonly string[] = [
-  'handler-threw',
-  'outage',
-  'not-found',
-  'unexpected-error',
-];
-
-/**
- * Returns the failure's code, such as `iban-closed`, or else the name of its error, such as `TypeError` or `ENOTFOUND`.
- * A thrown `TypeError` has the code `handler-threw`, which would tell operators nothing.
- */
-export function nameError({ code, message, facts }: ErrorTraits): string {
-  if (!standInCodes.includes(code)) return code;
-  const connectionCode = facts?.['code'];
-  if (typeof connectionCode === 'string') return connectionCode;
-  return /^([\w.]{1,64}): /.exec(message)?.[1] ?? code;
 }
 
 /**

@@ -11,7 +11,8 @@ import { inspect } from 'node:util';
 import { listErrors } from '../../core/failures/error-chain.ts';
 import { type Failure, isFailure } from '../../core/failures/failure.ts';
 import { createFailureText, truncate } from '../../core/failures/failure-text.ts';
-import { identifyError, nameError } from '../../core/stored/error-ids.ts';
+import { identifyError } from '../../core/stored/error-ids.ts';
+import { nameError } from '../../core/stored/error-names.ts';
 import { getOwnFile } from '../../plan/own-files.ts';
 import type { ErrorReport } from './events.ts';
 

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { classifyError } from '../../../lib/core/failures/classify-error.ts';
-import { identifyError, nameError, parseErrorName } from '../../../lib/core/stored/error-ids.ts';
+import { identifyError, parseErrorName } from '../../../lib/core/stored/error-ids.ts';
+import { nameError } from '../../../lib/core/stored/error-names.ts';
 import { defineJob, hours, minutes, permanent, seconds, unavailable } from '../../../lib/index.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 

@@ -5,7 +5,7 @@
  * code from the top, but reuses those outcomes instead of repeating the calls.
  */
 
-import { nameError } from '../../../core/stored/error-ids.ts';
+import { nameError } from '../../../core/stored/error-names.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { findRecord } from '../../../jobs/row/records.ts';
 import { listSavedCalls, type SavedCall } from '../../../jobs/steps/forget-steps.ts';

@@ -1,6 +1,6 @@
 import { formatFailure } from '../../../../core/failures/error-names.ts';
 import type { FailureText } from '../../../../core/failures/failure-text.ts';
-import { nameError } from '../../../../core/stored/error-ids.ts';
+import { nameError } from '../../../../core/stored/error-names.ts';
 import { Json } from './json.tsx';
 
 export function FailureMessage({ failure }: { failure: FailureText }) {
