@@ -62,6 +62,7 @@ const foldersOfCore = [
   'core/failures',
   'core/invocation',
   'core/resources',
+  'core/stored',
   'core/telemetry',
   'core/values',
 ];
@@ -204,12 +205,12 @@ describe('the bundle', () => {
     expect(folders.filter((folder) => foreignFolders.includes(folder))).toEqual([]);
   });
 
-  it('of a queue has the keys of waiting jobs, but no other code for the row of a job', async () => {
+  it('of a queue recognizes the rows of waiting jobs, but has no other code for the row of a job', async () => {
     const { rowFiles } = await createBundle(
       "export { defineQueue } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
     );
 
-    expect(rowFiles).toEqual(['waiter-keys']);
+    expect(rowFiles).toEqual(['waiter-rows']);
   });
 
   it.each([
