@@ -1,0 +1,18 @@
+import { createHash } from 'node:crypto';
+import { globSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { readDump } from './support/dump.ts';
+
+/** Add a line for a new folder. If the hash of an old folder differs, restore its dump from git. */
+const hashes = {
+  'format-1/dump': '87e5cfc4766b316787edd422019d217596367acbabd962ff61cd56bdd4eb4a83',
+};
+
+it('keeps every dump as it was recorded', () => {
+  const folders = globSync('*/dump', { cwd: import.meta.dirname });
+  const hashDump = (folder: string) =>
+    createHash('sha256')
+      .update(JSON.stringify(readDump(`${import.meta.dirname}/${folder}`)))
+      .digest('hex');
+  expect(Object.fromEntries(folders.map((folder) => [folder, hashDump(folder)]))).toEqual(hashes);
+});
