@@ -275,8 +275,16 @@ export const scriptsWithoutChoices: Readonly<Record<string, Choice>> = {
     'node scripts/generate-prisma.ts && tsc -p tsconfig.json && tsc -p lib/tools/console/page',
   ),
   build: choice(
-    'Deletes dist/, and builds the package there. "npm pack" runs this script first.',
-    `node -e "require('fs').rmSync('dist',{recursive:true,force:true})" && tsc -p lib/tsconfig.build.json && node scripts/unwrap-dev-import.ts && node scripts/build-page.ts && node scripts/build-commonjs.ts`,
+    'Deletes dist/, and builds the package there. "npm pack" and an install from git do this too.',
+    [
+      'node scripts/pack-guard/main.ts on',
+      `node -e "require('fs').rmSync('dist',{recursive:true,force:true})"`,
+      'tsc -p lib/tsconfig.build.json',
+      'node scripts/unwrap-dev-import.ts',
+      'node scripts/build-page.ts',
+      'node scripts/build-commonjs.ts',
+      'node scripts/pack-guard/main.ts off',
+    ].join(' && '),
   ),
   'release:check': choice(
     'Checks that package.json, the changelog and the docs are ready for a release.',

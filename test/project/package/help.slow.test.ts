@@ -10,8 +10,8 @@ import { minSeedsForCoverage } from '../../proofs/simulation/coverage.ts';
 
 /** These scripts only name a program that answers `--help` itself. */
 const aliases = ['lanekeeper', 'orders', 'test', 'lint', 'fix'];
-/** npm runs these scripts during `npm pack` and `npm version`, and passes them no arguments. */
-const hooks = ['prepack', 'version'];
+/** npm runs these scripts during `npm install`, `npm pack` and `npm version`, and passes them no arguments. */
+const hooks = ['prepare', 'prepack', 'version'];
 
 const ownScripts = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts).filter(
   (name) => !aliases.includes(name) && !hooks.includes(name),
