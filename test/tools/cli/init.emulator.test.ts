@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.ts';
 
@@ -79,7 +79,7 @@ describe('lanekeeper init', () => {
 
     expect([code, stdout]).toEqual([1, '']);
     expect(stderr).toMatch(
-      /^folder-not-empty: .* contains notes\.txt, package\.json\. .*lanekeeper init my-/,
+      /^folder-not-empty: .* contains notes\.txt, package\.json\. .*"init my-project"/,
     );
     expect(listFiles(folder)).toEqual(['notes.txt', 'package.json']);
     expect(readFileSync(join(folder, 'package.json'), 'utf8')).toBe('mine');
@@ -138,19 +138,100 @@ describe('lanekeeper init', () => {
     expect({ ...testedVersions, ...dependencies, ...devDependencies }).toEqual(testedVersions);
   });
 
-  it.each([
-    ['this version', [], ownPackage.version],
-    ['another version', ['--from', '0.1.0-next.3'], '0.1.0-next.3'],
-  ])('takes %s from npm only once we hold the name there', async (_, args, version) => {
-    const { stderr } = await runCli(['init', ...args], { cwd: folder });
+  it('takes a version from npm only once we hold the name there', async () => {
+    const { stderr } = await runCli(['init', '--from', '0.1.0-next.3'], { cwd: folder });
 
     if (ownPackage.private) {
-      expect(stderr).toContain(`"${version}" would install somebody else's package`);
+      expect(stderr).toContain(`"0.1.0-next.3" would install somebody else's package`);
       expect(listFiles(folder)).toEqual([]);
     } else {
       const { dependencies } = readPackageJson(join(folder, 'package.json'));
-      expect(dependencies['lanekeeper']).toBe(version);
+      expect(dependencies['lanekeeper']).toBe('0.1.0-next.3');
     }
+  });
+
+  // The tests in test/project/packed run the built package, which copies itself into the project.
+  it('needs --from while it runs from its source and is not on npm', async () => {
+    const { stderr } = await runCli(['init'], { cwd: folder });
+
+    if (ownPackage.private) {
+      expect(stderr).toContain('Run "npm pack" in its repository');
+      expect(listFiles(folder)).toEqual([]);
+    } else {
+      const { dependencies } = readPackageJson(join(folder, 'package.json'));
+      expect(dependencies['lanekeeper']).toBe(ownPackage.version);
+    }
+  });
+
+  it('depends on the git URL that --from names', async () => {
+    const gitUrl = 'git+ssh://git@git.example/lanekeeper.git#main';
+
+    await runCli(['init', '--from', gitUrl], { cwd: folder });
+
+    expect(readPackageJson(join(folder, 'package.json')).dependencies['lanekeeper']).toBe(gitUrl);
+  });
+
+  describe('in a folder in which lanekeeper is installed', () => {
+    const installed = { dependencies: { lanekeeper: 'file:../l.tgz' } };
+    const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
+    const write = (name: string, text: string): void => {
+      mkdirSync(dirname(join(folder, name)), { recursive: true });
+      writeFileSync(join(folder, name), text);
+    };
+
+    it("adds the starter, and keeps the user's files, fields and packages", async () => {
+      const own = {
+        name: 'mine',
+        scripts: { lint: 'biome ci', test: 'echo "Error: no test specified" && exit 1' },
+        dependencies: { ...installed.dependencies, esbuild: '^0.25.0' },
+        devDependencies: { zod: '^4.1.0' },
+      };
+      write('package.json', JSON.stringify(own));
+      for (const name of ['package-lock.json', 'src/shop.ts']) write(name, 'mine');
+
+      const { code, stdout } = await runCli(['init', '--from', url], { cwd: folder });
+
+      const manifest = readPackageJson(join(folder, 'package.json'));
+      expect(code).toBe(0);
+      expect(stdout).toContain('Updated package.json.');
+      expect(manifest).toMatchObject({
+        name: 'mine',
+        type: 'module',
+        scripts: { lint: 'biome ci', test: expect.stringContaining('vitest') },
+        dependencies: { lanekeeper: url, esbuild: '^0.25.0', '@middy/core': expect.any(String) },
+        devDependencies: { zod: '^4.1.0', vitest: expect.any(String) },
+      });
+      expect(manifest.dependencies).not.toHaveProperty('zod');
+      expect(manifest.devDependencies).not.toHaveProperty('esbuild');
+      expect([read('package-lock.json'), read('src/shop.ts')]).toEqual(['mine', 'mine']);
+    });
+
+    it.each([
+      ['a file of the starter', 'README.md', {}, 'contains README.md.'],
+      ['a folder of the starter', 'test/mine.ts', {}, 'contains test.'],
+      ['a vendor folder', 'vendor/l.tgz', {}, 'contains vendor.'],
+      ['CommonJS', 'index.js', { type: 'commonjs' }, 'has its own "type"'],
+      ['a test script', 'index.js', { scripts: { test: 'jest' } }, 'has its own "test" script'],
+    ])(
+      'changes nothing if the user has %s, and advises a new folder',
+      async (_, name, fields, problem) => {
+        const manifest = JSON.stringify({ ...installed, ...fields });
+        write('package.json', manifest);
+        write(name, 'mine');
+
+        const { code, stderr } = await runCli(['init', '--from', url], { cwd: folder });
+
+        expect(code).toBe(1);
+        expect(stderr).toContain(problem);
+        expect(listFiles(folder)).toEqual([name, 'package.json'].sort());
+        expect([read(name), read('package.json')]).toEqual(['mine', manifest]);
+        const advice = /as in "(.+)"/.exec(stderr)?.[1]?.split(' ') ?? [];
+        expect(await runCli([...advice, '--from', url], { cwd: folder })).toMatchObject({
+          code: 0,
+        });
+        expect(listFiles(folder)).toContain('my-project/package.json');
+      },
+    );
   });
 
   it.each(['l.tgz', 'file:l.tgz'])('copies the tarball %s into the project', async (spec) => {
