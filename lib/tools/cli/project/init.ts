@@ -59,7 +59,7 @@ async function chooseDependency(shell: Shell, from: string | undefined): Promise
   const isUrl = /^(https?|git|git\+\w+|github):/.test(spec);
   if (isPrivate && !isUrl)
     throw usageError(
-      `lanekeeper is not on npm yet, so "${spec}" would install somebody else's package. Leave out --from to use the lanekeeper that is running`,
+      `lanekeeper is not on npm yet, so "${spec}" would install somebody else's package. Leave out --from to use the lanekeeper that is running, or pass a git URL that begins with "git+"`,
     );
   return { spec, files: new Map() };
 }

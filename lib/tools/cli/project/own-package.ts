@@ -37,7 +37,7 @@ export async function packOwnPackage(env: NodeJS.ProcessEnv): Promise<Tarball> {
     // We pack a copy because pnpm installs equal files as hard links to each other. npm would pack those files as links,
     // and then leave them out when it installs the tarball.
     copyOwnPackage(folder);
-    await promisify(exec)('npm pack --loglevel=error --pack-destination=.', { cwd: folder, env });
+    await runNpmPack(folder, env);
     const name = `lanekeeper-${readOwnManifest().version}.tgz`;
     return { name, contents: readFileSync(join(folder, name)) };
   } finally {
@@ -59,4 +59,15 @@ function copyOwnPackage(folder: string): void {
   // The scripts would try to build the package again, which works only in the repository.
   const withoutScripts = { ...manifest, scripts: undefined };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(withoutScripts, undefined, 2)}\n`);
+}
+
+async function runNpmPack(cwd: string, env: NodeJS.ProcessEnv): Promise<void> {
+  try {
+    await promisify(exec)('npm pack --loglevel=error --pack-destination=.', { cwd, env });
+  } catch (error) {
+    const reason = error instanceof Error ? error.message.trim() : String(error);
+    throw usageError(
+      `init needs npm to copy lanekeeper into the project. ${reason}\nPass lanekeeper's tarball or git URL with --from instead`,
+    );
+  }
 }
