@@ -15,7 +15,7 @@ const placeholderScript = 'echo "Error: no test specified" && exit 1';
 
 /** The project may not have installed lanekeeper yet, so we name the page in the package that is running. */
 const stepsForCdkProject = `To add lanekeeper to it, take these steps from ${packageRoot}docs/get-started.md#add-it-to-your-own-project
-  1. Install lanekeeper, zod and esbuild.
+  1. Install lanekeeper, zod and esbuild with the commands on that page.
   2. List your queues and jobs in lanekeeper.config.ts.
   3. Add new Lanekeeper(this, 'Lanekeeper', { config: 'lanekeeper.config.ts' }) to your stack.`;
 
