@@ -92,12 +92,15 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
     // Old versions of the SDK and the CDK silently ignore fields that they don't know. Only their types reveal them.
     if (setup === oldest)
       it('has every API and field that the sources of lanekeeper use', async () => {
+        const folders = ['lib/aws', 'lib/infra', 'lib/core/opentelemetry'];
         cpSync('lib', join(project.folder, 'sources/lib'), { recursive: true });
         project.writeFile('sources/package.json', { type: 'module' });
+        // tsc ignores an entry of `include` that matches nothing, but reports a missing entry of `files`.
         project.writeFile('sources/tsconfig.json', {
           extends: resolve('tsconfig.json'),
           compilerOptions: { exactOptionalPropertyTypes: false },
-          include: ['lib/aws', 'lib/infra', 'lib/opentelemetry'],
+          files: folders.map((folder) => `${folder}/index.ts`),
+          include: folders,
         });
 
         await project.run(
