@@ -62,7 +62,7 @@ describe('a page can be opened if it is named', () => {
   it('by an error, or by any other text that lanekeeper prints', () => {
     // The path of `alarms.md` and the one that `init` prints are put together at run time, and have their own tests.
     const links = findFiles(`${installed}/dist/**/*.js`)
-      .filter((path) => !/\/(plan\/alarms|project\/init)\.js$/.test(path))
+      .filter((path) => !/\/(plan\/alarms|project\/init-folder)\.js$/.test(path))
       .flatMap((path) => findMentions(path, removeComments(project.readFile(path))));
 
     expect(links.length).toBeGreaterThan(10);
