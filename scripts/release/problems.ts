@@ -34,9 +34,9 @@ export function findProblems({ manifest, changelog, pages, env }: Release): read
   if (!changelog.includes(`\n## ${version} `))
     problems.push(`The changelog has no section for ${version}. "npm version" adds it`);
   for (const [path, text] of Object.entries(pages))
-    if (/(not|n't)\s+on\s+npm|lanekeeper-\S+\.tgz/.test(text))
+    if (/(not|n't)\s+on\s+npm|lanekeeper-\S+\.tgz|git\+\S+\/lanekeeper\.git/.test(text))
       problems.push(
-        `${path} says that the package is not on npm, or installs its tarball. Update its instructions`,
+        `${path} says that the package is not on npm, or installs it from git or a tarball. Update its instructions`,
       );
   return problems;
 }

@@ -20,7 +20,8 @@ describe('the release check', () => {
     [{ env: { GITHUB_REF_NAME: 'v1.3.0' } }, 'The tag is v1.3.0, but the version is 1.2.0'],
     [{ changelog: '\n## Unreleased\n' }, 'no section for 1.2.0'],
     [{ pages: { 'README.md': "It isn't on npm yet." } }, 'README.md says'],
-    [{ pages: { 'README.md': 'npm install ./lanekeeper-0.1.0.tgz' } }, 'installs its tarball'],
+    [{ pages: { 'README.md': 'npm install ./lanekeeper-0.1.0.tgz' } }, 'or a tarball'],
+    [{ pages: { 'README.md': 'npx git+https://git.example/lanekeeper.git init' } }, 'from git'],
     [{ manifest: { ...release.manifest, private: true } }, 'npm pkg delete private'],
   ])('refuses %j', (change, problem) => {
     expect(findProblems({ ...release, ...change })).toEqual([expect.stringContaining(problem)]);
