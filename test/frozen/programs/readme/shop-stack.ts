@@ -1,0 +1,6 @@
+// src/shop-stack.ts
+import { App, Stack } from 'aws-cdk-lib';
+import { Lanekeeper } from 'lanekeeper/infra';
+
+export const stack = new Stack(new App(), 'shop');
+new Lanekeeper(stack, 'Lanekeeper', { config: 'lanekeeper.config.ts' });
