@@ -201,6 +201,10 @@ const checks = {
     'the result of "npm run build" resolves in every module system',
     'export npm_config_ignore_scripts=true && publint --strict && node scripts/run-large-tool.ts attw --pack .',
   ),
+  surface: choice(
+    'the frozen public surface is intact. This also adds whatever is new to surface.txt',
+    `ADD_TO_SURFACE=1 ${vitest('unit')} test/frozen/surface`,
+  ),
   workflows: choice('the files in .github/workflows are valid', 'node scripts/lint-workflows.ts'),
 };
 
