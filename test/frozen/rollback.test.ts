@@ -3,12 +3,14 @@
  * rollback depends: for an app that uses no new setting, today's code still writes everything that format 1 has.
  */
 
-import { beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runScenario } from './format-1/scenario.ts';
 import { dump } from './format-1/upgrade.ts';
-import { openEmptyDatabase } from './support/database.ts';
+import { closeDatabase, openEmptyDatabase } from './support/database.ts';
 import type { Dump } from './support/dump.ts';
 import { listShapes } from './support/shapes.ts';
+
+afterAll(closeDatabase);
 
 describe("today's code, running the scenario of format 1", () => {
   let today: Dump;

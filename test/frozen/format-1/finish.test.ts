@@ -3,8 +3,11 @@
 import { text } from 'node:stream/consumers';
 import { days, type Job, minutes } from 'lanekeeper';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { closeDatabase } from '../support/database.ts';
 import { accounts } from './app/tables.ts';
 import { type UpgradedShop, upgrade } from './upgrade.ts';
+
+afterAll(closeDatabase);
 
 describe('five days after an upgrade from format 1', () => {
   let stack: UpgradedShop;

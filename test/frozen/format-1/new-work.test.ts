@@ -1,9 +1,12 @@
 // After an upgrade, new requests meet the data in the dump. Never change an expected result here.
 
 import { hours, minutes, seconds } from 'lanekeeper';
-import { describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
+import { closeDatabase } from '../support/database.ts';
 import * as requests from './requests.ts';
 import { upgrade } from './upgrade.ts';
+
+afterAll(closeDatabase);
 
 describe('after an upgrade from format 1', () => {
   it('runs a new job behind the old jobs of its group', async () => {

@@ -3,7 +3,10 @@
 import { text } from 'node:stream/consumers';
 import { seconds } from 'lanekeeper';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { closeDatabase } from '../support/database.ts';
 import { type UpgradedShop, upgrade } from './upgrade.ts';
+
+afterAll(closeDatabase);
 
 describe('after an upgrade from format 1, an operator sees', () => {
   let stack: UpgradedShop;
