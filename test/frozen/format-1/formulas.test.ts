@@ -16,6 +16,7 @@ import { cursorKeyParts, inboxKey } from '../../../lib/core/stored/queue-keys.ts
 import { storedNames, toObjectName } from '../../../lib/core/stored/s3-keys.ts';
 import { formatSemaphoreKey } from '../../../lib/core/stored/semaphore-keys.ts';
 import { createStepKey, toRecordId, toStepKey } from '../../../lib/core/stored/step-keys.ts';
+import { parseJobCall } from '../../../lib/postgres/parse-job-call.ts';
 
 describe("today's code, like format 1,", () => {
   it('keeps message groups, at the limits of what SQS accepts', () => {
@@ -98,6 +99,22 @@ describe("today's code, like format 1,", () => {
   it("keeps the ids of a stream's records, and the groups of the PostgreSQL outbox", () => {
     expect(formatStreamRecordId('orders-0', 7)).toBe('orders-0:7');
     expect(formatOutboxGroup('sellers', 'Ada')).toBe('sellers/Ada');
+  });
+
+  it('keeps every setting of a submission in the PostgreSQL outbox', () => {
+    const hash = '0'.repeat(32);
+    const call = {
+      kind: 'submit',
+      name: 'crawl',
+      key: 'k',
+      json: '{}',
+      startAt: 1772414160000,
+      groupId: 'ada',
+      group: `group#crawl#${hash}`,
+      onFailure: 'block',
+      limit: { pk: `limit#crawl#${hash}`, key: 'shop', concurrency: 2, interval: 500 },
+    };
+    expect(parseJobCall(JSON.stringify(call))).toMatchObject(call);
   });
 
   it('keeps the indexes that deployed tables have', () => {

@@ -1,4 +1,4 @@
-// Collects the exports of the entry points in package.json, and reads their types.
+// Collects the exports of the entry points in package.json, their types, and the versions that they need.
 
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -39,6 +39,15 @@ export async function collectExports(): Promise<string[]> {
       if (flags & ts.SymbolFlags.Type) facts.push(fact(`${name} types`, type));
   }
   return facts;
+}
+
+export function collectSupportedVersions(): string[] {
+  const { engines, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const ranges: Record<string, string> = { ...engines, ...peerDependencies };
+  // Each alternative of a range is a fact of its own, so that support for a new major version is an addition.
+  return Object.entries(ranges).flatMap(([name, range]) =>
+    range.split(' || ').map((versions) => fact(name, versions)),
+  );
 }
 
 export function readExportedShapes(): Roots {

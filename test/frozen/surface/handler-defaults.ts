@@ -7,6 +7,7 @@ import {
   type Duration,
   defineJob,
   defineQueue,
+  defineTable,
   fifoHandler,
   type HandlerContext,
   minutes,
@@ -31,6 +32,7 @@ export async function collectHandlerDefaults(): Promise<string[]> {
     valueFact('defineQueue', 'inbox rows per message', (await listInboxLifetimes({})).length),
     valueFact('defineQueue', 'inbox.retention', (await listInboxLifetimes({ inbox: true }))[0]),
     valueFact('file.url', 'expiresIn', await observeLinkLifetime()),
+    valueFact('tables.query', 'descending', await observeDescending()),
   ];
 }
 
@@ -154,4 +156,14 @@ async function observeLinkLifetime(): Promise<number> {
   const job = await local.jobs.get(invoice, 'inv-1');
   const url = job?.status === 'succeeded' ? await job.file?.url() : undefined;
   return Date.parse(new URL(url ?? '').searchParams.get('expires') ?? '') - local.clock.now();
+}
+
+async function observeDescending(): Promise<boolean> {
+  const item = v.object({ order: v.string(), line: v.string() });
+  const lines = defineTable({ name: 'lines', item, partitionKey: 'order', sortKey: 'line' });
+  const orders = defineQueue({ ...emptyQueue, name: 'orders', uses: [lines] });
+  await using local = await startLocal({ queues: [orders] });
+  await local.tables.commit(['a', 'b'].map((line) => ({ put: lines, item: { order: 'o', line } })));
+  const [first] = await local.tables.query(lines, { order: 'o' }).toArray();
+  return first?.line === 'b';
 }

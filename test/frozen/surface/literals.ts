@@ -23,7 +23,10 @@ export function collectErrorCodes(frozen: readonly string[]): string[] {
   );
   // Some codes reach their error through a variable or a helper function. Lists and comparisons only read a code.
   const passed = findAll(code, /(?:[(:?]| =>?|return|\b(?<!isFailure\()\w+,)\s*'([a-z-]+)'/g);
-  const thrown = [...passed].filter((each) => docs.includes(`Failure \`${each}\``));
+  // A docstring lists its codes after the word "Failure", on one line or on several.
+  const lists = docs.match(/Failure(?:[\s*,]|or |`[a-z-]+`)+/g) ?? [];
+  const listed = findAll(lists.join(), /`([a-z-]+)`/g);
+  const thrown = [...passed].filter((each) => listed.has(each));
   return [
     ...[...created].filter((each) => documented.has(each)),
     ...thrown,

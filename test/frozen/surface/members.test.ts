@@ -50,6 +50,16 @@ describe('the frozen members of types', () => {
     ]);
   });
 
+  it('report an argument that has become required', () => {
+    const client = 'export interface Client { list(filter?: 1): void }';
+
+    const facts = listNewMembers(readRoots(client), []);
+
+    expect(listMissingMembers(readRoots(client.replace('?', '')), facts)).toEqual([
+      '"Client.list: (1)?" is gone',
+    ]);
+  });
+
   it('report a member that is gone from only one case of a union', () => {
     expect(check(api.replace("'done'; at: 1", "'done'"))).toEqual(['"View: at" is gone']);
     expect(check(api.replace('; code: 1', ''))).toEqual(['"View<failed>: code" is gone']);

@@ -93,13 +93,20 @@ function listCalls(checker: ts.TypeChecker, type: ts.Type): Part[] {
     .filter(({ declaration }) => declaration === undefined || isPublic(declaration))
     .flatMap((signature): Part[] => [
       ...signature.parameters.map(
-        (parameter, i): Part => ({ step: [`(${i + 1})`, checker.getTypeOfSymbol(parameter)] }),
+        (parameter, i): Part => ({
+          ...(isOptional(checker, parameter) && { name: `(${i + 1})?` }),
+          step: [`(${i + 1})`, checker.getTypeOfSymbol(parameter)],
+        }),
       ),
       {
         step: ['()', signature.getReturnType()],
         declarations: signature.declaration && [signature.declaration],
       },
     ]);
+}
+
+function isOptional(checker: ts.TypeChecker, { valueDeclaration: node }: ts.Symbol): boolean {
+  return node !== undefined && ts.isParameter(node) && checker.isOptionalParameter(node);
 }
 
 /** A member that only some cases of a union have belongs to those cases, so that its removal from one is noticed. */

@@ -10,7 +10,7 @@ import { collectClientDefaults } from './client-defaults.ts';
 import { collectCommands, collectExitCodes } from './commands.ts';
 import { collectConstructDefaults } from './construct-defaults.ts';
 import { collectDefinitionDefaults } from './definition-defaults.ts';
-import { collectExports, readExportedShapes } from './entry-points.ts';
+import { collectExports, collectSupportedVersions, readExportedShapes } from './entry-points.ts';
 import { collectHandlerDefaults } from './handler-defaults.ts';
 import { collectCommandJson, collectMessageJson } from './json-fields.ts';
 import { collectErrorCodes, collectVariables } from './literals.ts';
@@ -43,6 +43,7 @@ const collectors: Readonly<Record<string, Collector>> = {
   Metrics: collectMetrics,
   'Logical ids': collectLogicalIds,
   Terraform: collectTerraform,
+  'Supported versions': collectSupportedVersions,
 };
 
 const membersHeading = 'Settings, and the members of types';
