@@ -63,8 +63,8 @@ export function checkKeyText(text: unknown, code: string, subject: string): stri
   return text;
 }
 
-/** Hashes the UTF-8 bytes of a text, and returns lower-case hex digits. The formulas in core/stored depend on both. */
-export const sha256 = (text: string): string => hash('sha256', text);
+/** Hashes a text as UTF-8, and returns lower-case hex digits. The formulas in core/stored depend on both. */
+export const sha256 = (data: string | Uint8Array): string => hash('sha256', data);
 
 /** Returns the MD5 checksum of a text or of bytes, in lower-case hex digits. */
 export const md5 = (data: string | Uint8Array): string => hash('md5', data);

@@ -1,6 +1,7 @@
 /*
  * The timeouts and size limits that handlers, adapters, CDK constructs and the command line must agree on. Unlike the
- * names in core/stored, they are not part of a stored format, so a release may tune them.
+ * names in core/stored, they are not part of a stored format, so a release may tune those that aren't the default of
+ * a public setting.
  */
 
 import { days, hours, milliseconds, minutes, seconds } from '../time.ts';

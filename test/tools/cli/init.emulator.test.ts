@@ -234,15 +234,16 @@ describe('lanekeeper init', () => {
     );
   });
 
-  it.each(['l.tgz', 'file:l.tgz'])('copies the tarball %s into the project', async (spec) => {
+  it.each(['l.tgz', 'file:l.tgz'])('copies %s into the project, under its hash', async (spec) => {
     writeFileSync(join(folder, 'l.tgz'), 'packed');
 
     const { stdout } = await runCli(['init', 'shop', '--from', spec], { cwd: folder });
 
     const { dependencies } = readPackageJson(join(folder, 'shop/package.json'));
-    expect(dependencies['lanekeeper']).toBe('file:vendor/l.tgz');
-    expect(readFileSync(join(folder, 'shop/vendor/l.tgz'), 'utf8')).toBe('packed');
-    expect(stdout).toContain('shop/vendor/l.tgz');
+    const path = 'vendor/lanekeeper-88cb8a08.tgz';
+    expect(dependencies['lanekeeper']).toBe(`file:${path}`);
+    expect(readFileSync(join(folder, 'shop', path), 'utf8')).toBe('packed');
+    expect(stdout).toContain(`shop/${path}`);
   });
 
   it.each([

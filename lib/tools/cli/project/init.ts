@@ -1,10 +1,11 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { sha256 } from '../../../core/ids.ts';
 import { quoteForShell } from '../../operations/format.ts';
 import { defineCommand, type Shell } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { checkFolder, mergeManifests } from './init-folder.ts';
-import { packOwnPackage, readOwnManifest, type Tarball } from './own-package.ts';
+import { packOwnPackage, readOwnManifest } from './own-package.ts';
 import { readStarter } from './starter.ts';
 
 /** The lanekeeper that the new project depends on. */
@@ -64,17 +65,19 @@ async function chooseDependency(shell: Shell, from: string | undefined): Promise
   return { spec, files: new Map() };
 }
 
-/** A colleague's checkout has only the project's folder, so the tarball goes into it. */
-function vendorTarball({ name, contents }: Tarball): Dependency {
-  const path = `vendor/${name}`;
+/**
+ * A colleague's checkout has only the project's folder, so the tarball goes into it. Each release gets a name of its
+ * own, because `npm install` keeps the installed package if a tarball's name and version stay the same.
+ */
+function vendorTarball(contents: Uint8Array): Dependency {
+  const path = `vendor/lanekeeper-${sha256(contents).slice(0, 8)}.tgz`;
   return { spec: `file:${path}`, files: new Map([[path, contents]]) };
 }
 
 /** Reads the file that `--from` names. Returns `undefined` for a version or a URL. */
-function findTarball(spec: string, cwd: string): Tarball | undefined {
+function findTarball(spec: string, cwd: string): Uint8Array | undefined {
   const path = resolve(cwd, spec.replace(/^file:/, ''));
-  if (existsSync(path) && statSync(path).isFile())
-    return { name: basename(path), contents: readFileSync(path) };
+  if (existsSync(path) && statSync(path).isFile()) return readFileSync(path);
   const isPath = URL.canParse(spec) ? spec.startsWith('file:') : /^[./]|\.tgz$/.test(spec);
   if (spec !== '' && !isPath) return undefined;
   throw usageError(

@@ -15,11 +15,6 @@ export interface OwnManifest {
   readonly devDependencies: Readonly<Record<string, string>>;
 }
 
-export interface Tarball {
-  readonly name: string;
-  readonly contents: Uint8Array;
-}
-
 export const packageRoot: string = fileURLToPath(new URL('../../../../', import.meta.url));
 
 export function readOwnManifest(): OwnManifest {
@@ -27,7 +22,7 @@ export function readOwnManifest(): OwnManifest {
 }
 
 /** Packs the running package with `npm pack`, no matter whether it was installed from git or from a tarball. */
-export async function packOwnPackage(env: NodeJS.ProcessEnv): Promise<Tarball> {
+export async function packOwnPackage(env: NodeJS.ProcessEnv): Promise<Uint8Array> {
   if (import.meta.url.endsWith('.ts'))
     throw usageError(
       'lanekeeper is running from its source, so it has no built package to copy. Run "npm pack" in its repository, and pass the tarball with --from',
@@ -38,8 +33,7 @@ export async function packOwnPackage(env: NodeJS.ProcessEnv): Promise<Tarball> {
     // and then leave them out when it installs the tarball.
     copyOwnPackage(folder);
     await runNpmPack(folder, env);
-    const name = `lanekeeper-${readOwnManifest().version}.tgz`;
-    return { name, contents: readFileSync(join(folder, name)) };
+    return readFileSync(join(folder, `lanekeeper-${readOwnManifest().version}.tgz`));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
