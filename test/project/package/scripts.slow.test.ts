@@ -52,7 +52,8 @@ describe('the npm scripts', () => {
       .flatMap(([name, { choices }]) => Object.keys(choices).map((key) => `${name} -- ${key}`))
       .filter((command) => !commands.includes(command));
 
-    expect(neverRun).toEqual(['docs -- preview']);
+    // `npm test` runs the tests of `check -- surface`, without adding to the file.
+    expect(neverRun).toEqual(['docs -- preview', 'check -- surface']);
   });
 });
 

@@ -152,6 +152,8 @@ export class TempProject {
       PATH: [tools, dirname(process.execPath), ...systemPaths].join(delimiter),
       NO_COLOR: '1',
       npm_config_audit: 'false',
+      // `npm run --silent` would pass its level on, and so hide the errors that tests expect.
+      npm_config_loglevel: 'notice',
       npm_config_before: publishedBefore.toISOString(),
       // If a command is missing, npx must not download a package of that name.
       npm_config_yes: 'false',
