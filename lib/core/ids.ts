@@ -63,7 +63,7 @@ export function checkKeyText(text: unknown, code: string, subject: string): stri
   return text;
 }
 
-/** Hashes a text as UTF-8, and returns lower-case hex digits. The formulas in core/stored depend on both. */
+/** Hashes bytes, or a text as UTF-8, and returns lower-case hex digits. The formulas in core/stored depend on this. */
 export const sha256 = (data: string | Uint8Array): string => hash('sha256', data);
 
 /** Returns the MD5 checksum of a text or of bytes, in lower-case hex digits. */

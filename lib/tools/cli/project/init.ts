@@ -28,21 +28,21 @@ export const init = defineCommand({
   async run(shell, options, [path = '.']) {
     const folder = resolve(shell.cwd, path);
     const starter = readStarter(basename(folder));
-    const ownManifest = checkFolder(folder, starter);
+    const existing = checkFolder(folder, starter);
     const lanekeeper = await chooseDependency(shell, options.from);
 
-    const merged = mergeManifests(starter.manifest, ownManifest ?? {});
+    const merged = mergeManifests(starter.manifest, existing ?? {});
     const dependencies = { ...merged.dependencies, lanekeeper: lanekeeper.spec };
     const manifest = `${JSON.stringify({ ...merged, dependencies }, undefined, 2)}\n`;
     const newFiles = new Map<string, string | Uint8Array>([...starter.files, ...lanekeeper.files]);
-    if (ownManifest === undefined) newFiles.set('package.json', manifest);
+    if (existing === undefined) newFiles.set('package.json', manifest);
     for (const [name, contents] of newFiles) createFile(join(folder, name), contents);
-    if (ownManifest !== undefined) writeFileSync(join(folder, 'package.json'), manifest);
+    if (existing !== undefined) writeFileSync(join(folder, 'package.json'), manifest);
 
     const shownFolder = relative(shell.cwd, folder);
     shell.print('Created:');
     for (const name of [...newFiles.keys()].sort()) shell.print(`  ${join(shownFolder, name)}`);
-    if (ownManifest !== undefined) shell.print(`Updated ${join(shownFolder, 'package.json')}.`);
+    if (existing !== undefined) shell.print(`Updated ${join(shownFolder, 'package.json')}.`);
     shell.print('Next, run:');
     if (shownFolder !== '') shell.print(`  cd ${quoteForShell(shownFolder)}`);
     for (const command of ['npm install', 'npm test', 'npm run dev']) shell.print(`  ${command}`);

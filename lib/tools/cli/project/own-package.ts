@@ -27,20 +27,20 @@ export async function packOwnPackage(env: NodeJS.ProcessEnv): Promise<Uint8Array
     throw usageError(
       'lanekeeper is running from its source, so it has no built package to copy. Run "npm pack" in its repository, and pass the tarball with --from',
     );
+  const manifest = readOwnManifest();
   const folder = mkdtempSync(join(tmpdir(), 'lanekeeper-pack-'));
   try {
     // We pack a copy because pnpm installs equal files as hard links to each other. npm would pack those files as links,
     // and then leave them out when it installs the tarball.
-    copyOwnPackage(folder);
+    copyOwnPackage(folder, manifest);
     await runNpmPack(folder, env);
-    return readFileSync(join(folder, `lanekeeper-${readOwnManifest().version}.tgz`));
+    return readFileSync(join(folder, `lanekeeper-${manifest.version}.tgz`));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function copyOwnPackage(folder: string): void {
-  const manifest = readOwnManifest();
+function copyOwnPackage(folder: string, manifest: OwnManifest): void {
   const paths = ['README.md', 'LICENSE', ...manifest.files].filter((path) =>
     existsSync(join(packageRoot, path)),
   );
