@@ -33,10 +33,11 @@ export interface PostgresDefinition extends UsedPostgres {
  *
  * - `postgres-schema-missing` until you have applied lanekeeper's SQL schema.
  * - `postgres-forbidden` until you have granted your database role access to that schema.
+ * - `setting-invalid` if a transaction uses Postgres.js 3, or an ORM whose pool has a `query_timeout`.
  * - `postgres-unreachable` for any other error before your code in a transaction has started, such as a refused
  *   password.
  *
- * Handlers and jobs treat all three as an outage, so they wait and try again, just as they do while the database is
+ * Handlers and jobs treat all of these as an outage, so they wait and try again, just as they do while the database is
  * down.
  */
 export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefinition {
@@ -44,6 +45,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Runs `work` in a transaction of your client, and returns its result. If `work` has sent messages or submitted jobs,
    * this method wakes the relay (the built-in function that delivers them) after the commit.
    *
+   * @throws Failure `submit-in-transaction` if `work` calls `jobs.submit` or `jobs.submitMany` instead of {@link submit}
    * @throws Failure `sql-error-ignored` if `work` has caught an SQL error, because PostgreSQL rolls back the whole
    * transaction after such an error
    */
@@ -85,7 +87,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * after the commit, and `jobs.get` doesn't find the job until then.
    *
    * If a job with the same key but a different input already exists, this call still succeeds. The relay then drops the
-   * submission and logs `outbox-dropped`.
+   * submission, logs `outbox-dropped`, and fires the job's `Failing` alarm.
    *
    * @throws Failure `transaction-missing`, or the same Failure as `jobs.submit` if the request is invalid
    */
@@ -99,7 +101,8 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * arrive in the order of their commits.
    *
    * The job may be unable to accept the notification when it arrives. In the cases where `jobs.notify` would throw
-   * `job-missing`, `job-ended` or `notifications-full`, the relay drops the notification and logs `outbox-dropped`.
+   * `job-missing`, `job-ended` or `notifications-full`, the relay drops the notification, logs `outbox-dropped`, and
+   * fires the job's `Failing` alarm.
    *
    * @throws Failure `transaction-missing` or `job-key-invalid`, or the same Failure as `jobs.notify` if the
    * notification is invalid
@@ -115,7 +118,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * `force`.
    *
    * A cancellation is delivered by the same rules as a notification. See {@link notify} for the order of delivery, and
-   * for what happens if the job can't accept it.
+   * for what happens if the job can't accept it. A dropped cancellation fires no alarm.
    *
    * @throws Failure `transaction-missing`, `job-key-invalid` or `reason-invalid`
    */
@@ -158,15 +161,15 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Await each statement before you start the next, because a parallel statement can still run after a rollback. See
    * `node_modules/lanekeeper/docs/guides/use-postgresql.md#you-run-statements-in-parallel`.
    *
-   * @param consumer - the name under which the ids of processed messages are kept, for 36 days. Give each handler its
-   * own name, and never change it, because the handler wouldn't recognize earlier messages under a new name.
+   * @param consumer - the name under which the ids of processed messages are kept, for 36 days. Each handler needs its
+   * own name. Don't simply change it, because the handler wouldn't recognize earlier messages under a new name.
    * @throws Failure `setting-invalid`
    */
   handleOnce<Item, Context extends HandlerContext>(
     consumer: string,
     handle: ((
       message: Item,
-      context: Omit<Context, 'done'> & { readonly tx: Tx },
+      context: Omit<Context, 'done' | 'jobs'> & JobsIn<Context> & { readonly tx: Tx },
     ) => HandlerPromise<AnswerIn<Context>> | UnknownPromise) &
       ContextUsesPostgres<Context>,
     settings?: {
@@ -244,6 +247,11 @@ type ContextUsesPostgres<Context> =
     : Context extends QueueContext<never>
       ? UsesPostgres<never>
       : unknown;
+
+/** The `jobs` client of a context that has one, without the methods that `postgres.submit` replaces in a transaction. */
+type JobsIn<Context> = Context extends { readonly jobs: infer Jobs }
+  ? { readonly jobs: Omit<Jobs, 'submit' | 'submitMany'> }
+  : unknown;
 
 /** The JSON that a schema in `targets` accepts. */
 type BodyOf<TargetSchema> = TargetSchema extends Schema<infer In, unknown> ? In : never;

@@ -14,6 +14,7 @@
 
 import { CallTracker } from '../core/invocation/call-tracker.ts';
 import { toFields } from '../core/values/fields.ts';
+import { runInTransaction } from '../jobs/client/open-transaction.ts';
 import { type Database, noTransactionFailure } from './database.ts';
 import type { Waker } from './waker.ts';
 
@@ -52,7 +53,7 @@ export class Transactions<Tx> {
     const calls = new CallTracker();
     this.#open.set(tx, calls);
     try {
-      const result = await code();
+      const result = await runInTransaction(code);
       await calls.waitForAll();
       calls.throwDroppedError();
       return result;

@@ -13,15 +13,22 @@ import { createDraft, submitJob } from '../submit/submit.ts';
 import { submitMany } from '../submit/submit-many.ts';
 import type { ClientContext } from './client-context.ts';
 import { createJobView } from './job-view.ts';
+import { requireNoTransaction } from './open-transaction.ts';
+import { SubmissionOrder } from './submission-order.ts';
 
 export function createSubmitMethods({ backend, getEngine }: ClientContext) {
+  const order = new SubmissionOrder();
   return {
     async submit(job: Job, request: JobRequest<unknown>, ...rest: unknown[]) {
       checkNoMoreArguments('jobs.submit', rest);
+      requireNoTransaction('jobs.submit');
       const engine = getEngine(job);
       return traceSubmission(backend, job, async (trace) => {
-        const checked = await checkRequest(getDefinition(job), request);
-        const result = await submitJob(engine, await createDraft(backend, checked, { trace }));
+        const definition = getDefinition(job);
+        const validation = checkRequest(definition, request);
+        const result = await order.run(definition.group?.name, validation, async (checked) =>
+          submitJob(engine, await createDraft(backend, checked, { trace })),
+        );
         const created = result.kind === 'created';
         if (created) await sendIfQueued(engine, result.job);
         return { ...createJobView(backend, result.job), created };
@@ -29,12 +36,17 @@ export function createSubmitMethods({ backend, getEngine }: ClientContext) {
     },
     async submitMany(job: Job, requests: readonly JobRequest<unknown>[], ...rest: unknown[]) {
       checkNoMoreArguments('jobs.submitMany', rest);
+      requireNoTransaction('jobs.submitMany');
       const engine = getEngine(job);
       // We check the requests one after another, and the caller may reuse its objects in the meantime.
       const copies = copyArgument(requests);
       return traceSubmission(backend, job, async (trace) => {
-        const checked = await checkRequests(getDefinition(job), copies);
-        return { created: await submitMany({ backend, engine }, checked, trace) };
+        const definition = getDefinition(job);
+        const validation = checkRequests(definition, copies);
+        const created = await order.run(definition.group?.name, validation, (checked) =>
+          submitMany({ backend, engine }, checked, trace),
+        );
+        return { created };
       });
     },
   };

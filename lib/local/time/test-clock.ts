@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../../core/ports/clock.ts';
+import { runOutsideTransaction } from '../../jobs/client/open-transaction.ts';
 import type { FaultGate } from '../faults/fault-gate.ts';
 
 const callingSandbox = new AsyncLocalStorage<FaultGate>();
@@ -9,7 +10,8 @@ const callingSandbox = new AsyncLocalStorage<FaultGate>();
  * simulated Lambda execution environment or container, and its `gate` holds its state.
  */
 export function runInSandbox<T>(gate: FaultGate, callHandler: () => T): T {
-  return callingSandbox.run(gate, callHandler);
+  // A test can advance the clock inside `postgres.transaction`. The handlers that then start aren't part of it.
+  return runOutsideTransaction(() => callingSandbox.run(gate, callHandler));
 }
 
 export const findCallingSandbox = (): FaultGate | undefined => callingSandbox.getStore();

@@ -57,6 +57,8 @@ it('infers the message and the context through handleOnce', () => {
     handle: postgres.handleOnce('billing', async ({ body }, context) => {
       expectTypeOf(body).toEqualTypeOf<{ orderId: string; cents: number }>();
       expectTypeOf(context).not.toHaveProperty('done');
+      expectTypeOf(context.jobs).not.toHaveProperty('submit');
+      expectTypeOf(context.jobs).not.toHaveProperty('submitMany');
       await context.tx.booking.create({ data: body });
       if (await context.jobs.get(invoice, body.orderId))
         return context.retryLater({ after: seconds(1) });

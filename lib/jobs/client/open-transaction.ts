@@ -1,0 +1,37 @@
+/*
+ * Refuses `jobs.submit` inside a PostgreSQL transaction that lanekeeper has opened. The job would be created in DynamoDB
+ * immediately, so it could start before the commit, and a rollback wouldn't undo it.
+ *
+ * We allow `jobs.notify` and `jobs.cancel`. They tell their caller if the job is missing or has finished, which
+ * `postgres.notify` and `postgres.cancel` can't do, so a transaction may need their answers.
+ */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { unavailable } from '../../core/failures/failure.ts';
+
+const currentTransaction = /* @__PURE__ */ new AsyncLocalStorage<{ isOpen: boolean } | undefined>();
+
+/** Runs the user's code of a transaction. Callbacks that it leaves behind may submit jobs once it has ended. */
+export async function runInTransaction<T>(code: () => T | PromiseLike<T>): Promise<T> {
+  const transaction = { isOpen: true };
+  try {
+    return await currentTransaction.run(transaction, code);
+  } finally {
+    transaction.isOpen = false;
+  }
+}
+
+/** Runs code that doesn't belong to its caller's transaction. */
+export function runOutsideTransaction<T>(code: () => T): T {
+  return currentTransaction.run(undefined, code);
+}
+
+/** @throws Failure `submit-in-transaction` */
+export function requireNoTransaction(method: string): void {
+  if (!currentTransaction.getStore()?.isOpen) return;
+  // We report this mistake as an outage, so that messages and jobs wait until a corrected version is deployed.
+  throw unavailable(
+    'submit-in-transaction',
+    `${method} was called inside a PostgreSQL transaction, whose rollback wouldn't undo it. Use postgres.submit(tx, job, request) for each job, which creates the job only if the transaction commits`,
+  );
+}
