@@ -133,6 +133,7 @@ export const sampleEvents: {
     at: testTime(7),
     kind: 'outbox-dropped',
     job: job.job,
+    call: 'submit',
     row: 'row-1',
     failure,
   },

@@ -246,9 +246,14 @@ export interface TelemetryEvents {
   'outbox-blocked': { target: string; groupId: string; row: string; failure: Failure };
   /**
    * A row of the PostgreSQL outbox asked to submit, notify or cancel a job, but that request was refused, so the row
-   * was deleted. `failure` says why.
+   * was deleted. `call` says which request it was, and `failure` says why.
    */
-  'outbox-dropped': { job: JobId; row: string; failure: Failure };
+  'outbox-dropped': {
+    job: JobId;
+    call: 'submit' | 'notify' | 'cancel';
+    row: string;
+    failure: Failure;
+  };
   /**
    * A process writes to the PostgreSQL outbox, but can't wake the relay that sends the rows. Its rows therefore wait
    * for up to the `interval` of `createPostgres`. This is reported once.
