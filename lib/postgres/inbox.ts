@@ -12,6 +12,7 @@ import { throwIfAborted } from '../core/invocation/on-abort.ts';
 import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import { toSqlKey } from '../core/stored/queue-keys.ts';
 import { minutes } from '../core/time.ts';
+import { describeSharedOnceName, type OnceHandler } from '../queues/inbox.ts';
 import { type Database, throwAsOutage } from './database.ts';
 import type { Transactions } from './transactions.ts';
 
@@ -39,8 +40,8 @@ const transactionsPerCleanUp = 100;
 export class Inbox<Tx> {
   readonly #database: Database<Tx>;
   readonly #transactions: Transactions<Tx>;
-  /** Maps each name that was passed to `handleOnce` to the `defineConsumer` that used it first. */
-  readonly #owners = new Map<string, string>();
+  /** Maps each name that was passed to `handleOnce` to the queue or consumer that used it first. */
+  readonly #claims = new Map<string, { readonly owner: string; readonly once: OnceHandler }>();
   /**
    * Each `runOnce` call gets an id, which is in this set while the call works in its transaction. That prevents a bug:
    * 1. Call A fails, and its rollback times out. The ORM returns the connection to the pool with A's transaction open.
@@ -60,17 +61,17 @@ export class Inbox<Tx> {
   }
 
   /**
-   * Throws if another consumer has already passed the same name to `handleOnce`. Both consumers get events with the
-   * same ids, so the second would skip each event as a duplicate. We can only notice this if both run in one process,
-   * as they do in a test or under `lanekeeper dev`.
+   * Throws if another queue or consumer has passed the same name to another call of `handleOnce`. The check of the
+   * config finds this earlier, unless a `handleOnce` is wrapped in another function. Here we can only notice it if both
+   * handlers run in one process, as they do in a test or under `lanekeeper dev`.
    */
-  claimName(name: string, consumerName: string): void {
-    const owner = this.#owners.get(name) ?? consumerName;
-    this.#owners.set(name, owner);
-    if (owner !== consumerName)
-      throw settingFailure(
-        `the consumers "${owner}" and "${consumerName}" both pass "${name}" to postgres.handleOnce, so only one of them would process each event. Change that name in the consumer that isn't deployed yet, because a new name has no record of the events that were already processed`,
-      );
+  claimName(once: OnceHandler, owner: string): void {
+    const key = this.#database.host.keyPrefix + once.name;
+    const first = this.#claims.get(key) ?? { owner, once };
+    this.#claims.set(key, first);
+    // A single owner can have several results with one name, because a handler may call `handleOnce` for each message.
+    if (first.owner !== owner && first.once !== once)
+      throw settingFailure(describeSharedOnceName(first.owner, owner, once.name));
   }
 
   /**

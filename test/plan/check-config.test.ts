@@ -48,6 +48,35 @@ it('a second postgres in uses is refused, also behind that of the config', () =>
   expect(() => checkConfig({ postgres, queues })).toThrow('two different calls of createPostgres');
 });
 
+describe('one name for postgres.handleOnce', () => {
+  const postgres = createPostgres({ connect: () => Promise.reject(new Error('unused')) }, onAws());
+  const handleOnce = (name: string) => postgres.handleOnce(name, async () => {});
+  const withHandlers = (first = handleOnce('shop'), second = handleOnce('shop')): Config => ({
+    postgres,
+    jobs: [payout],
+    queues: [defineQueue({ name: 'orders', parse: String, uses: [postgres], handle: first })],
+    consumers: [
+      defineConsumer({ name: 'books', events: payout, uses: [postgres], handle: second }),
+    ],
+  });
+
+  it('is refused in two calls, with a warning against renaming a deployed handler', async () => {
+    await expect(startLocal(withHandlers())).rejects.toMatchObject({
+      code: 'config-invalid',
+      message: expect.stringMatching(
+        /^queue "orders" and consumer "books" both pass "shop".* the one that isn't deployed yet/,
+      ),
+    });
+  });
+
+  it('is accepted for one shared function, as are two names', () => {
+    const shared = handleOnce('shop');
+
+    expect(() => checkConfig(withHandlers(shared, shared))).not.toThrow();
+    expect(() => checkConfig(withHandlers(shared, handleOnce('books')))).not.toThrow();
+  });
+});
+
 describe('a config is refused', () => {
   // Renaming the deployed one would delete its queue with the messages in it.
   const rename = "Rename the one that isn't deployed yet";
