@@ -1,18 +1,39 @@
-// A transfer saves a debit and a credit, or neither. With `query_timeout`, some ORMs would save only the debit:
+// A transfer saves a debit and a credit, or neither. With `query_timeout`, some ORMs would save only the debit,
+// which is why we refuse that setting for them:
 // 1. The credit waits for a lock, and times out in the client.
 // 2. The rollback waits behind it, times out too, and is never sent.
 // 3. The ORM reuses the connection, whose next commit saves the debit and marks the message as processed.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { sql } from 'drizzle-orm';
 import { defineJob, defineQueue } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import { startLocal } from 'lanekeeper/local';
-import { createPostgres, type PostgresAdapter, postgresSchema } from 'lanekeeper/postgres';
-import { describe, expect, it } from 'vitest';
+import {
+  createPostgres,
+  fromDrizzle,
+  fromPg,
+  fromPostgresJs,
+  fromPrisma,
+  type PostgresAdapter,
+  postgresSchema,
+} from 'lanekeeper/postgres';
+import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { guidePool, serverClients, shortQueryTimeout, type TestClient } from './support/clients.ts';
-import { createDatabase, putBehindPgBouncer, waitForBlockedSessions } from './support/database.ts';
+import {
+  createDatabase,
+  openPool,
+  putBehindPgBouncer,
+  waitForBlockedSessions,
+} from './support/database.ts';
+import { openPrisma } from './support/prisma.ts';
 
 const refusal = /^postgres-unreachable: .*was not rolled back\. Remove query_timeout.*savepoint/s;
+const reusingOrms = ['Prisma', 'Drizzle over pg', 'TypeORM'];
+const refusalOf = (advice: string) => ({
+  code: 'setting-invalid',
+  message: expect.stringContaining(advice),
+});
 
 describe.each(Object.entries(serverClients))('with %s', (name, open) => {
   it("the guide's pool saves a whole transfer that has waited long for a lock", async () => {
@@ -40,7 +61,9 @@ describe.each(Object.entries(serverClients))('with %s', (name, open) => {
     async (way, route) => {
       const bank = await createBank();
       const url = route === 'directly' ? bank.url : await putBehindPgBouncer(bank.url);
-      const { adapter, run } = await open(url, { max: 1, query_timeout: shortQueryTimeout });
+      const hasClientTimeout = name === 'pg' || name === 'Kysely';
+      const query_timeout = hasClientTimeout ? shortQueryTimeout : undefined;
+      const { adapter, run } = await open(url, { max: 1, query_timeout });
       const unlock = await bank.lockCredits();
       const unlocking: PostgresAdapter<unknown> = {
         ...adapter,
@@ -48,13 +71,12 @@ describe.each(Object.entries(serverClients))('with %s', (name, open) => {
       };
 
       const failures = await runAll(way, unlocking, ['a'], async (tx, id) => {
-        if (name.includes('Postgres.js')) await run(tx, 'set local lock_timeout = 100');
+        if (!hasClientTimeout) await run(tx, 'set local lock_timeout = 100');
         await transfer(run, tx, id);
       });
 
       expect(await bank.read()).toEqual({ debits: ['a'], credits: ['a'] });
-      const reusesConnection = ['Prisma', 'Drizzle over pg', 'TypeORM'].includes(name);
-      expect(failures.filter((text) => refusal.test(text))).toHaveLength(reusesConnection ? 1 : 0);
+      expect(failures.filter((text) => refusal.test(text))).toEqual([]);
     },
   );
 
@@ -99,6 +121,88 @@ describe.each(Object.entries(serverClients))('with %s', (name, open) => {
       expect(await bank.read()).toEqual({ debits: ['a', 'b', 'c'], credits: ['a', 'b', 'c'] });
     });
   });
+});
+
+describe.each(reusingOrms)('query_timeout with %s', (name) => {
+  it.each([
+    ['the pool', '', { query_timeout: 60_000 }],
+    ['the URL', '?query_timeout=60000', {}],
+  ])('is refused in %s, before anything is saved', async (_, urlQuery, limits) => {
+    const bank = await createBank();
+    const client = await serverClients[name]?.(bank.url + urlQuery, limits);
+    assert(client);
+    const postgres = createPostgres({ connect: () => client.adapter }, onAws());
+    const work = vi.fn();
+
+    await expect(postgres.transaction(work)).rejects.toMatchObject(refusalOf('statement_timeout'));
+
+    expect(work).not.toHaveBeenCalled();
+    // The relay needs no transaction, and must still send the rows that are in the outbox.
+    await using local = await startLocal({ postgres });
+    expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+  });
+});
+
+it("refuses query_timeout in an extended Prisma client's own transaction", async () => {
+  const prisma = openPrisma((await createBank()).url, { query_timeout: 60_000 }).$extends({});
+  onTestFinished(() => prisma.$disconnect());
+  const postgres = createPostgres({ connect: () => fromPrisma(prisma) }, onAws());
+
+  const transaction = prisma.$transaction((tx) => postgres.advanceVersion(tx, 'a', 1), {
+    maxWait: 120_000,
+    timeout: 120_000,
+  });
+
+  await expect(transaction).rejects.toMatchObject(refusalOf('statement_timeout'));
+});
+
+describe('Postgres.js 3', () => {
+  const unsafe = vi.fn();
+  const version3 = Object.assign(() => {}, { unsafe, savepoint() {} });
+  const drizzleTx = { session: { client: version3 }, execute: unsafe };
+  const direct = fromPostgresJs({ begin: (work: unknown) => Object(work)(version3) });
+  const underDrizzle = fromDrizzle<unknown, typeof drizzleTx>(
+    { transaction: (work) => work(drizzleTx) },
+    sql,
+  );
+
+  it.each<[string, PostgresAdapter<unknown>, unknown]>([
+    ['by itself', direct, version3],
+    ['under Drizzle', underDrizzle, drizzleTx],
+  ])("is refused %s, in our transactions and in the user's", async (_, adapter, tx) => {
+    const postgres = createPostgres({ connect: () => adapter }, onAws());
+    const refused = refusalOf('version 4');
+
+    await expect(postgres.transaction(unsafe)).rejects.toMatchObject(refused);
+    await expect(postgres.advanceVersion(tx, 'a', 1)).rejects.toMatchObject(refused);
+
+    expect(unsafe).not.toHaveBeenCalled();
+  });
+});
+
+it('refuses a connection on which a custom adapter has left a failed transaction open', async () => {
+  const bank = await createBank();
+  const pool = openPool(bank.url, { max: 1 });
+  const adapter = fromPg(pool);
+  let count = 0;
+  const losingRollback: PostgresAdapter<typeof adapter.client> = {
+    ...adapter,
+    async transaction(work) {
+      if (count++ > 0) return adapter.transaction(work);
+      // The first transaction fails, and its connection stays in the pool without a rollback.
+      await pool.query('begin');
+      return work(adapter.client);
+    },
+  };
+
+  const failures = await runAll('handler', losingRollback, ['a'], async (tx, id) => {
+    await Object(tx).query(`insert into debits values ('${id}')`);
+    if (count === 1) throw new Error('the credit has timed out');
+    await Object(tx).query(`insert into credits values ('${id}')`);
+  });
+
+  expect(failures.filter((text) => refusal.test(text))).toHaveLength(1);
+  expect(await bank.read()).toEqual({ debits: ['a'], credits: ['a'] });
 });
 
 async function createBank() {

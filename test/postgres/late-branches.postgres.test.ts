@@ -221,15 +221,4 @@ describe('a client of another version', () => {
     expect(Object.keys(tx)).toEqual(Object.keys(original));
     expect(() => tx.query()).toThrow(ended);
   });
-
-  it('Postgres.js 3, whose tx is a function without begin, refuses a late statement', async () => {
-    const original = Object.assign((_: TemplateStringsArray) => run(), { unsafe: run });
-    const adapter = fromPostgresJs<typeof original>({ begin: (work) => Object(work)(original) });
-
-    const { tx, rows } = await adapter.transaction(async (tx) => ({ tx, rows: await tx`select` }));
-
-    expect(rows).toBe('rows');
-    expect(() => tx`select`).toThrow(ended);
-    expect(() => tx.unsafe()).toThrow(ended);
-  });
 });

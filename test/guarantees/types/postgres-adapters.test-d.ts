@@ -73,3 +73,13 @@ it('refuses a single connection of pg, which concurrent transactions would share
   // @ts-expect-error A `Client` is no `Pool`.
   fromPg(open<Client>());
 });
+
+it('refuses Postgres.js 3, whose transactions have no begin', () => {
+  interface Version3 {
+    begin<T>(work: (tx: Omit<TransactionSql, 'begin'>) => T | Promise<T>): Promise<T>;
+    begin<T>(options: string, work: (tx: Omit<TransactionSql, 'begin'>) => T): Promise<T>;
+  }
+
+  // @ts-expect-error `begin` is missing.
+  fromPostgresJs(open<Version3>());
+});
