@@ -8,7 +8,10 @@ import type { Duration } from '../../core/time.ts';
  *
  * If a setting is wrong, `startLocal` and the `Lanekeeper` construct throw the Failure `schedule-invalid`.
  */
-export interface ScheduleSettings<In> {
+export type ScheduleSettings<In> = ScheduleFields<In> &
+  (ConstantInput<In> | ComputedInputNeedsOverlap<In>);
+
+interface ScheduleFields<In> {
   /**
    * A cron expression with five fields: minute, hour, day of month, month and day of week. For example, `30 2 * * *`
    * means every day at 02:30. Monday is `MON` or 1, unlike in EventBridge and Quartz, where 1 is Sunday.
@@ -48,10 +51,24 @@ export interface ScheduleSettings<In> {
    * - With `skip`, the new run is skipped. If several runs were missed during an outage, only the newest one starts.
    * - With `queue`, every run is submitted, and the runs execute in order.
    *
+   * Choose `queue` if each run has its own work, such as one day's payments, and `skip` if the next run picks up
+   * whatever is left.
+   *
    * To keep them in order, `queue` puts the runs into the job's `group`. If the job has no `group`, the schedule gets a
    * group of its own.
    *
-   * @default 'skip'
+   * @default 'skip', but required if `input` is a function
    */
   readonly overlap?: 'skip' | 'queue';
+}
+
+interface ConstantInput<In> {
+  readonly input: In;
+}
+
+// The compiler shows this name if `overlap` is missing. It does so only while this is the union's last member, and
+// is generic like the first.
+interface ComputedInputNeedsOverlap<In> {
+  readonly input: ScheduleFields<In>['input'];
+  readonly overlap: 'skip' | 'queue';
 }

@@ -11,11 +11,14 @@ it('a schedule takes the job’s input, or a function that computes it from the 
       fixed: { cron, input: { format: 'csv' } },
       computed: {
         cron,
+        overlap: 'queue',
         input(runTime) {
           expectTypeOf(runTime).toEqualTypeOf<Date>();
           return { format: 'pdf' };
         },
       },
+      // @ts-expect-error A computed input needs `overlap`.
+      undecided: { cron, input: () => ({ format: 'csv' }) },
       // @ts-expect-error The schema has no such format.
       wrong: { cron, input: { format: 'xml' } },
     },

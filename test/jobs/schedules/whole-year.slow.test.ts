@@ -14,7 +14,13 @@ const report = defineJob({
   name: 'report',
   input: v.string(),
   schedules: {
-    nightly: { cron: '30 2 * * *', timeZone: 'Europe/Berlin', input: format, catchUp: hours(6) },
+    nightly: {
+      cron: '30 2 * * *',
+      timeZone: 'Europe/Berlin',
+      input: format,
+      overlap: 'skip',
+      catchUp: hours(6),
+    },
   },
   run: async ({ input }) => input,
 });

@@ -45,6 +45,10 @@ const mistakes = [
   ],
   [`jobs.wait(payout, 'a', { timeout: days(1) }).then((job) => job.output);`, "'output' does not"],
   [`defineJob(render, { run: async () => ({ pages: 'two' }) });`, "'string' is not assignable"],
+  [
+    `defineJob({ name: 'a', input, schedules: { a: { cron: '@daily', input: () => ({ id: '' }) } }, async run() {} });`,
+    "required in type 'ComputedInputNeedsOverlap<",
+  ],
   ['defineConfig({ jobs: [render] });', 'pass the result of defineJob, not of declareJob'],
   [inRun(`await postgres.step(job, 'a', async () => {});`), 'add postgres to uses'],
   [

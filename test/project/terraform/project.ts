@@ -49,7 +49,7 @@ export function extendConfig(folder: string): void {
       uses: [accounts, payout],
       group: () => 'all',
       limit: { concurrency: 3 },
-      schedules: { nightly: { cron: '0 2 * * *', input: () => null } },
+      schedules: { nightly: { cron: '0 2 * * *', input: () => null, overlap: 'skip' } },
       timeout: minutes(5),
       memorySize: 1024,
       run: (job) => job.commit('open', [{ put: accounts, item: { id: 7 } }]),

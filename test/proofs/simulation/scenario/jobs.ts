@@ -116,6 +116,7 @@ export const scheduledTask = defineTask('task', {
     thrice: {
       cron: '5,10,15 0 1 1 *',
       catchUp: minutes(5),
+      overlap: 'skip',
       input: (runTime) => ({
         behaviour: runTime.getUTCMinutes() === 10 ? 'approval' : 'no-result',
         group: 'A',

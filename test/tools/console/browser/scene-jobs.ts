@@ -105,7 +105,14 @@ export function defineMarketplace(work: (duration: Duration) => Promise<void>) {
   const settlement = defineJob({
     name: 'settlement',
     input: z.object({}),
-    schedules: { nightly: { cron: '30 2 * * *', timeZone: 'Europe/Berlin', input: () => ({}) } },
+    schedules: {
+      nightly: {
+        cron: '30 2 * * *',
+        timeZone: 'Europe/Berlin',
+        input: () => ({}),
+        overlap: 'skip',
+      },
+    },
     run: () => work(seconds(4)),
   });
 
