@@ -29,19 +29,16 @@ export function createChangeMethods({ backend, permissions, getEngine }: ClientC
       const change = await changeJob(getEngine(job), createJobId(job.name, key), action);
       return createJobView(backend, requireCancelled(job, key, change));
     },
-    async retry(
-      job: Job,
-      key: string,
-      settings: ChangeSettings & { readonly from?: string; readonly input?: unknown } = {},
-    ) {
+    async retry(job: Job, key: string, settings: Parameters<JobClient['retry']>[2] = {}) {
       checkRequestFields('jobs.retry', settings, {
         force: true,
         reason: true,
         from: true,
         input: true,
+        reuseNotifications: true,
       });
-      const { force = false, reason, from, input } = settings;
-      const retry = { kind: 'retry', force, reason, from } as const;
+      const { force = false, reason, from, input, reuseNotifications } = settings;
+      const retry = { kind: 'retry', force, reason, from, reuseNotifications } as const;
       const engine = getEngine(job);
       const id = createJobId(job.name, key);
       const correction =

@@ -6,6 +6,7 @@
  */
 
 import { type Failure, fatal } from '../../core/failures/failure.ts';
+import type { StoreCondition } from '../../core/ports/store.ts';
 import { hashInput } from '../../core/stored/hashes.ts';
 import type { Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
@@ -14,9 +15,9 @@ import { hasSpaceForEvent } from '../engine/event-sizes.ts';
 import { extendChange } from '../engine/job-writes.ts';
 import type { InputFields } from '../engine/stored-input.ts';
 import { canRunAgain, hasEnded, type JobRow } from '../row/job-row.ts';
-import { findRecord } from '../row/records.ts';
+import { findRecord, listRecords, noNewNotification } from '../row/records.ts';
 import { forgetCalls, listCallsFrom, nameCalls, requireNewOutcome } from '../steps/forget-steps.ts';
-import { adviseOnNewKey } from '../steps/new-key-advice.ts';
+import { adviseOnNewKey, replacementGuide } from '../steps/new-key-advice.ts';
 import {
   dropStartAt,
   type JobChange,
@@ -36,6 +37,8 @@ export interface Retry {
   readonly from?: string | undefined;
   /** A new input with which the job runs again. */
   readonly correction?: InputFields;
+  /** Allows a new input although the job has notifications, which the job will take as answers about that input. */
+  readonly reuseNotifications?: boolean | undefined;
 }
 
 /** @param position - the job's new place in its group's waiting list, if the job has to join that list again */
@@ -58,6 +61,7 @@ export function decideRetryOfEndedJob(
       'events-full',
       `job ${job.id} can't be retried, because the history of its earlier runs has filled its item in DynamoDB. Submit the work under a new job key instead. ${adviseOnNewKey(job)}`,
     );
+  const when = guardNotifications(job, action);
   // We keep a hash of the first input, so that a repeat of the original submission is still recognized.
   const set = correction && {
     input: correction.input,
@@ -71,7 +75,8 @@ export function decideRetryOfEndedJob(
   const wasApplied = (current: JobRow) =>
     (current.generation > job.generation || !hasEnded(current)) &&
     hashInput(current) === hashInput(correction ?? job);
-  const change = addReason(extendChange(retry(job, now, position), { set: { ...set } }), reason);
+  const restart = extendChange(retry(job, now, position), { set: { ...set }, when });
+  const change = addReason(restart, reason);
   if (from === undefined) return { ...buildDecision('changed', job, change, now), wasApplied };
 
   // A retry from a step also deletes the saved steps and waits (the *calls*) from that step onwards. Their objects in
@@ -115,6 +120,26 @@ export function decideRetryOfOpenJob(job: JobRow, action: Retry, now: Instant): 
   // `takeFromWorker` raises the generation, so a higher generation shows that the restart has taken effect.
   const wasApplied = ({ generation }: JobRow) => generation > job.generation;
   return { ...buildDecision('changed', job, addReason(change, reason), now), wasApplied };
+}
+
+/**
+ * Refuses a new input for a job that has been notified, whether or not it has read the notification. Suppose that a
+ * manager has approved a refund of $10, and the new input says $100. The job's wait would return the old approval. We
+ * can't discard the notifications instead, because one may be the notice of a payment, which nobody sends twice.
+ *
+ * @returns the conditions that the retry's write must have
+ */
+function guardNotifications(job: JobRow, action: Retry): readonly StoreCondition[] {
+  const changesInput = hashInput(action.correction ?? job) !== hashInput(job);
+  if (!changesInput || action.reuseNotifications === true) return [];
+  const names = new Set(listRecords(job, 'notification').map(([, { name }]) => name));
+  // A notification doesn't raise the job's version, so the write needs a condition of its own to notice a new one.
+  if (names.size === 0) return [noNewNotification(job)];
+  const list = [...names].map((name) => JSON.stringify(name)).join(', ');
+  throw fatal(
+    'job-notified',
+    `job ${job.id} was not retried, because it has received notifications (${list}) that would also count for the new input. For example, an approval of the old amount would approve the new amount. Replace the job as described in ${replacementGuide}. Retry it with "reuseNotifications" only if those notifications still apply, or if the job's code checks that they do`,
+  );
 }
 
 function addReason(change: JobChange, reason: string | undefined): JobChange {

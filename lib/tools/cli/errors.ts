@@ -26,6 +26,7 @@ const retryErrorCodes: readonly string[] = [
   'retry-needs-step',
   'step-missing',
   'step-started-jobs',
+  'job-notified',
 ];
 
 export function usageError(message: string, cause?: unknown): Failure {
@@ -66,5 +67,8 @@ function describeCommandError(commandName: string, error: unknown) {
   // The advice in these errors is written for callers of `jobs.retry`, so we turn its options into our flags. For
   // example, `Retry it with "from"` becomes `Retry it with --from`.
   const optionInAdvice = /(?<=with |use |leave )"(from|force)"/g;
-  return { code, text: text.replace(optionInAdvice, '--$1') };
+  const withFlags = text
+    .replace(optionInAdvice, '--$1')
+    .replace('with "reuseNotifications"', 'with --reuse-notifications');
+  return { code, text: withFlags };
 }

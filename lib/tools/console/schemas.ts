@@ -63,7 +63,12 @@ const change = { job, force: v.optional(v.boolean()), from: optionalText, reason
 export const jobAction = v.variant('kind', [
   v.object({ kind: v.literal('submit'), name: text, key: text, input: v.unknown() }),
   v.object({ kind: v.literal('notify'), job, name: text, id: text, data: v.unknown() }),
-  v.object({ kind: retryOrCancel, ...change, input: v.optional(v.unknown()) }),
+  v.object({
+    kind: retryOrCancel,
+    ...change,
+    input: v.optional(v.unknown()),
+    reuseNotifications: v.optional(v.boolean()),
+  }),
   v.object({ kind: v.literal('skip'), job }),
 ] as const);
 
@@ -76,9 +81,15 @@ export const bulkSelection = v.object({
     since: v.optional(v.number()),
     group: optionalText,
   }),
+  includeHandled: v.optional(v.boolean()),
 });
 
-export const bulkAction = v.object({ kind: retryOrCancel, jobs, reason: optionalText });
+export const bulkAction = v.object({
+  kind: retryOrCancel,
+  jobs,
+  reason: optionalText,
+  includeHandled: v.optional(v.boolean()),
+});
 
 export const queueAction = v.variant('kind', [
   v.object({

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import * as v from 'valibot';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createJobId } from '../../../lib/core/stored/job-keys.ts';
-import { defineJob, permanent } from '../../../lib/index.ts';
+import { days, defineJob, permanent } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 
@@ -123,4 +123,87 @@ describe('a retry with a corrected input', () => {
     });
     expect(await Readable.from(local.backend.bucket.list('inputs/')).toArray()).toEqual([]);
   });
+});
+
+describe('a corrected input for a job that has been notified', () => {
+  const approval = { name: 'approval', id: '1', data: null } as const;
+
+  /** Lets a bug fail a refund of 10, before or after the job has read its approval, and then fixes the bug. */
+  async function failRefund(approvalState: 'read' | 'unread' | 'unsent') {
+    let isFixed = false;
+    const refund = defineJob({
+      name: 'refund',
+      input: v.object({ cents: v.number(), note: v.string() }),
+      notifications: { approval: v.null() },
+      retry: { maxAttempts: 1 },
+      async run(job) {
+        await job.step('ask', () => {});
+        if (!isFixed && approvalState !== 'read') throw new TypeError('a bug');
+        await job.waitFor('approval', { timeout: days(2) });
+        if (!isFixed) throw new TypeError('a bug');
+        return job.input.cents;
+      },
+    });
+    const local = await startLocal({ jobs: [refund] });
+    onTestFinished(async () => local[Symbol.asyncDispose]());
+    await local.jobs.submit(refund, { key: 'a', input: { cents: 10, note: large } });
+    if (approvalState !== 'unsent') await local.jobs.notify(refund, 'a', approval);
+    await local.runUntilIdle();
+    isFixed = true;
+    return { local, refund };
+  }
+  const input = { cents: 100, note: large };
+
+  it.each([
+    ['read', {}],
+    ['unread', {}],
+    ['read', { force: true }],
+    ['read', { from: 'ask' }],
+  ] as const)('is refused if the notification is %s, with %j', async (state, settings) => {
+    const { local, refund } = await failRefund(state);
+
+    await expect(local.jobs.retry(refund, 'a', { ...settings, input })).rejects.toMatchObject({
+      code: 'job-notified',
+      message: expect.stringMatching(
+        /\("approval"\).*Replace the job.*"reuseNotifications" only if/,
+      ),
+    });
+
+    expect(await local.jobs.get(refund, 'a')).toMatchObject({ status: 'failed' });
+    expect(await Readable.from(local.backend.bucket.list('inputs/')).toArray()).toHaveLength(1);
+  });
+
+  it.each([
+    ['is accepted with reuseNotifications', { input, reuseNotifications: true }, 100],
+    ['needs no option if the input is the same', { input: { note: large, cents: 10 } }, 10],
+    ['leaves plain retries possible', {}, 10],
+  ])('%s', async (_, settings, output) => {
+    const { local, refund } = await failRefund('read');
+
+    await local.jobs.retry(refund, 'a', settings);
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(refund, 'a')).toMatchObject({ status: 'succeeded', output });
+  });
+
+  it.each([{}, { from: 'ask' }])(
+    'is refused if the notification arrives just before the write, with %j',
+    async (settings) => {
+      const { local, refund } = await failRefund('unsent');
+      const { store } = local.backend;
+      const commit = store.commit.bind(store);
+      vi.spyOn(store, 'commit').mockImplementationOnce(async (...args) => {
+        await local.jobs.notify(refund, 'a', approval);
+        return commit(...args);
+      });
+
+      const retrying = local.jobs.retry(refund, 'a', {
+        ...settings,
+        input: { cents: 100, note: '' },
+      });
+
+      await expect(retrying).rejects.toMatchObject({ code: 'job-notified' });
+      expect(await local.jobs.readInput(refund, 'a')).toMatchObject({ cents: 10 });
+    },
+  );
 });

@@ -28,7 +28,7 @@ async function startRefund(...edits: readonly Edit[]) {
     },
     async retry(settings: { from?: string; input?: object } = {}) {
       partner.refusals.clear();
-      await local.jobs.retry(refund, 'order-1', settings);
+      await local.jobs.retry(refund, 'order-1', { ...settings, reuseNotifications: true });
       await local.clock.advance(hours(1));
     },
   };

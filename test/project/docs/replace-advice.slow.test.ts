@@ -225,7 +225,7 @@ async function retryWithInput({ local, purchase }: Purchases): Promise<void> {
   await local.clock.advance(hours(1));
 }
 
-describe('"A failed step has already sent the wrong input"', () => {
+describe('"A step used a wrong value": it sent the amount and then failed', () => {
   it('charges the corrected amount if the job is replaced', async () => {
     const shop = await chargeWrongAmount('a bug in the charge');
 
@@ -243,7 +243,7 @@ describe('"A failed step has already sent the wrong input"', () => {
   });
 });
 
-describe('"A corrected input changes the name of a step"', () => {
+describe('"A step used a wrong value": the amount is part of its name', () => {
   const nameAfterAmount: Edit = ["job.step('charge'", "job.step('charge-' + job.input.cents"];
 
   it.each(['a bug in the charge', 'a bug after the charge'] as const)(
@@ -276,7 +276,7 @@ describe('"A corrected input changes the name of a step"', () => {
   });
 });
 
-describe('"The job has already received an approval"', () => {
+describe('a corrected input after an approval', () => {
   const takeAnyApproval: Edit = [/answer\.[\w.]+ !== [\w.]+/g, 'false'];
 
   it.each([
@@ -299,7 +299,9 @@ describe('"The job has already received an approval"', () => {
     await approveLastReview();
     partner.refusals.clear();
 
-    await local.jobs.retry(refund, 'order-1', { from: 'ask', input: { ...order, cents: 10_000 } });
+    const correction = { from: 'ask', input: { ...order, cents: 10_000 } };
+    await expect(local.jobs.retry(refund, 'order-1', correction)).rejects.toThrow('notifications');
+    await local.jobs.retry(refund, 'order-1', { ...correction, reuseNotifications: true });
     await local.clock.advance(hours(1));
     expect(listPaid()).toEqual(paidOnOldApproval);
 

@@ -185,8 +185,8 @@ describe.each([
       { paid: 0, shipped: 1 },
     ],
     [
-      'against the advice: ships to Bob unpaid after a retry',
-      retryChildren,
+      'against the advice: ships to Bob unpaid after a retry with --include-handled',
+      `${retryChildren} --include-handled`,
       { paid: 1, shipped: 2 },
     ],
   ])('%s', async (_, command, expected) => {

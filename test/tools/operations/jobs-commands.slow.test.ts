@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, hours, minutes, permanent } from '../../../lib/index.ts';
 import { createCli, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';
+import { refund as approvedRefund } from '../cli/approval.config.ts';
 import { startProject, transfer, wrapStore } from './project.ts';
 
 /** Starts a project whose invoices throw until `deployFix`. A key such as `ada-3` names the group. */
@@ -128,7 +129,7 @@ describe('a job that has saved an error', () => {
     const { code, stdout, stderr } = await lanekeeper('jobs retry invoice --yes');
 
     expect(stderr).toMatch(
-      /leaves out 1 job .* also leaves out 1 later job .* Retry invoice ada-refund from/,
+      /leaves out 1 job .* Retry invoice ada-refund from.* also leaves out 1 later job /s,
     );
     expect([code, stdout]).toEqual([1, 'Retried 1 of 1 job.\n']);
   });
@@ -150,6 +151,23 @@ describe('a job that has saved an error', () => {
     );
     expect([plain.code, listing.code, retry.code, ran]).toEqual([1, 1, 0, ['charge', 'charge']]);
   });
+});
+
+it('corrects the input of a notified job only with --reuse-notifications', async () => {
+  const { local, source } = startProject({ jobs: [approvedRefund] });
+  await local.jobs.submit(approvedRefund, { key: 'a', input: 10 });
+  await local.jobs.notify(approvedRefund, 'a', { name: 'approval', id: '1', data: null });
+  await local.runUntilIdle();
+  const correct = (flag: string) =>
+    createCli(source)(
+      `jobs retry refund a --config test/tools/cli/approval.config.ts --input 100 --yes ${flag}`,
+    );
+
+  expect(await correct('--force')).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^job-notified: .*with --reuse-notifications only if/s),
+  });
+  expect((await correct('--reuse-notifications')).stdout).toBe('refund a: The job runs again.\n');
 });
 
 it('corrects the input of one job, unless it is invalid', async () => {

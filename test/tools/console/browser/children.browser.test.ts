@@ -28,3 +28,32 @@ it('leads from a parent to a child that has succeeded', async () => {
 
   await page.getByRole('heading', { name: '#2 of render' }).waitFor();
 });
+
+it('retries the children of a parent that has continued only if the operator includes them', async () => {
+  const run = () => Promise.reject(new TypeError('a bug'));
+  const purchase = defineJob({ name: 'purchase', input: v.null(), retry: { maxAttempts: 1 }, run });
+  const order = defineJob({
+    name: 'order',
+    input: v.null(),
+    uses: [purchase],
+    run: (job) =>
+      job.call('buy', purchase, { input: null }).catch(() => job.step('refund', () => {})),
+  });
+  const { local, dev } = startLocalSource({ jobs: [order, purchase] });
+  onTestFinished(async () => local[Symbol.asyncDispose]());
+  await local.jobs.submit(order, { key: 'o-1', input: null });
+  await local.jobs.submit(purchase, { key: 'alone', input: null });
+  await local.runUntilIdle();
+  const url = await serve(dev);
+  const page = await openTab();
+  await page.goto(`${url}failures`);
+  const dialog = page.getByRole('dialog');
+
+  await page.getByRole('button', { name: 'Retry 2…' }).click();
+  await dialog.getByText('This leaves out 1 child job').waitFor();
+  await dialog.getByRole('button', { name: 'Retry 1 job' }).waitFor();
+  await dialog.getByLabel('Include children').selectOption('yes');
+  await dialog.getByRole('button', { name: 'Retry 2 jobs' }).click();
+
+  await page.getByText('Retried 2 of 2 jobs.').waitFor();
+});

@@ -31,11 +31,12 @@ export function ActionDialog({ action }: { action: Action }) {
   const { preview, error, previewedValues, refusedValues } = usePreview(action, values);
   const applying = useApply(() => action.apply(values, reason.trim() || undefined));
   const isOffered = canWrite && preview?.isPossible !== false;
-  // An action that can retry a job from a step has the field `from`, in which the user chooses the step. That choice
-  // decides which work runs again, so the user can't submit until the preview for the chosen step has arrived. For all
-  // other actions, both sides are `undefined`.
-  const isStepPreviewed = previewedValues?.['from'] === values['from'];
-  const isReady = canWrite && isConfirmed(preview, typed) && isStepPreviewed;
+  // A choice, such as the step from which a retry starts, decides which work runs. So the user can't submit until the
+  // preview for the current choices has arrived.
+  const areChoicesPreviewed = fields.every(
+    ({ name, kind }) => kind !== 'choice' || previewedValues?.[name] === values[name],
+  );
+  const isReady = canWrite && isConfirmed(preview, typed) && areChoicesPreviewed;
 
   // A new JSON field holds `{}`, which most schemas reject. That error only means that the user hasn't typed yet.
   const isUnfilled = fields.some(

@@ -21,6 +21,11 @@ export type Field = { readonly name: string; readonly label: string; readonly in
 /** The text in each field, by its name. */
 export type Values = Readonly<Record<string, string>>;
 
+/** Creates the field for a flag, whose value is `no` until the user chooses `yes`. */
+export function createYesOrNoField(name: string, label: string): Field {
+  return { kind: 'choice', name, label, choices: ['no', 'yes'], initial: 'no' };
+}
+
 export function parseJsonField(text = ''): unknown {
   try {
     return parseForeignJson(text);

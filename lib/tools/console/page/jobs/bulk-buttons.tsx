@@ -1,6 +1,6 @@
 import type { BulkSelection } from '../../../operations/jobs/actions/requests.ts';
 import type { JobFilters } from '../../../operations/jobs/actions/select.ts';
-import type { Action } from '../actions/action.ts';
+import { type Action, createYesOrNoField, type Values } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { api, readBody } from '../api.ts';
 
@@ -24,15 +24,24 @@ export function BulkButtons({ filters, retryLabel, cancelLabel }: BulkButtonsPro
   );
 }
 
-/** The preview is read once, so the action changes only the jobs that the dialog has counted. */
+/** Each preview is read once, so the action changes only the jobs that the dialog has counted. */
 async function createBulkAction(selection: BulkSelection): Promise<Action> {
-  const preview = await readBody(api.previews.jobs.$post({ json: selection }));
-  const { kind } = selection;
+  const readPreview = (includeHandled: boolean) =>
+    readBody(api.previews.jobs.$post({ json: { ...selection, includeHandled } }));
+  const usual = await readPreview(false);
+  const withHandled = usual.omitsHandled ? await readPreview(true) : usual;
+  const includesHandled = (values: Values) => values['includeHandled'] === 'yes';
+  const getPreview = (values: Values) => (includesHandled(values) ? withHandled : usual);
+  const label = 'Include children whose parent may have handled their failure';
   return {
-    label: preview.title,
+    label: usual.title,
     takesReason: true,
-    preview: async () => preview,
-    apply: (_, reason) =>
-      readBody(api.actions.jobs.$post({ json: { kind, jobs: preview.jobs, reason } })),
+    fields: usual.omitsHandled ? [createYesOrNoField('includeHandled', label)] : [],
+    preview: async (values) => getPreview(values),
+    apply(values, reason) {
+      const { jobs } = getPreview(values);
+      const json = { kind: selection.kind, jobs, reason, includeHandled: includesHandled(values) };
+      return readBody(api.actions.jobs.$post({ json }));
+    },
   };
 }

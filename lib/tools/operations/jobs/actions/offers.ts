@@ -12,6 +12,7 @@ import {
   hasEnded,
   type JobRow,
 } from '../../../../jobs/row/job-row.ts';
+import { listRecords } from '../../../../jobs/row/records.ts';
 import {
   listSavedCalls,
   nameCalls,
@@ -102,7 +103,11 @@ function listOffersToRunAgain(job: JobRow): readonly Offer[] {
     else retries.push(retryFromStep);
   }
   if (isCancelled) return retries;
-  return [...retries, { kind: 'correct', label: 'Correct the input', job: seen, ...choice }];
+  const isNotified = listRecords(job, 'notification').length > 0;
+  return [
+    ...retries,
+    { kind: 'correct', label: 'Correct the input', job: seen, isNotified, ...choice },
+  ];
 }
 
 /**

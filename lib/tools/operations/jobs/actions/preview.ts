@@ -191,7 +191,14 @@ function formatJobCommand(
     case 'cancel': {
       const { kind, force, from, reason } = action;
       const input = hasNewInput(action) && json(action.input);
-      return formatCommand(source, `jobs ${kind}`, jobArguments, { input, from, force, reason });
+      const options = {
+        input,
+        'reuse-notifications': action.reuseNotifications,
+        from,
+        force,
+        reason,
+      };
+      return formatCommand(source, `jobs ${kind}`, jobArguments, options);
     }
     case 'skip':
       return undefined;
