@@ -53,6 +53,10 @@ async function countObjects({ backend }: LocalEnvironment): Promise<number> {
   return count;
 }
 
+async function readTable({ backend }: LocalEnvironment, table: string): Promise<string> {
+  return JSON.stringify(await Array.fromAsync(backend.store.scan(table)));
+}
+
 describe('jobs.erase', () => {
   it('removes the data at once, and the files and a large input after a day', async () => {
     await using local = await startLocal({ jobs: [render] });
@@ -283,5 +287,93 @@ describe('erasing a child', () => {
     const deadLetters = local.telemetry('message-dead-lettered');
     expect(deadLetters.map(({ failure }) => failure.code)).toEqual(codes);
     expect(await local.jobs.get(render, 'a')).toMatchObject({ status });
+  });
+});
+
+describe("a child's output in its parent", () => {
+  const lookUp = defineJob({
+    name: 'look-up',
+    input: z.number(),
+    async run({ input }) {
+      if (input === 0) throw permanent('unknown', 'nobody lives in Secret Street');
+      return { address: 'Secret Street'.repeat(input) };
+    },
+  });
+  const letter = defineJob({
+    name: 'letter',
+    input: z.number(),
+    uses: [lookUp],
+    retention: days(3),
+    async run(job) {
+      const { input } = job;
+      await job.call('look', lookUp, { key: 'called', input }).catch(() => {});
+      await job.all('all', lookUp, [{ key: 'listed', input }], { allowFailures: true });
+      await job.step('print', () => 'printed');
+    },
+  });
+
+  async function runLetter(input: number): Promise<LocalEnvironment> {
+    const local = await startLocal({ jobs: [letter, lookUp] });
+    await local.jobs.submit(letter, { key: 'a', input });
+    await local.runUntilIdle();
+    return local;
+  }
+
+  it.each([
+    ['is small', 1, 'missing', { succeeded: 1, failed: 0 }],
+    ['is in S3', 1_000, 'missing', { succeeded: 1, failed: 0 }],
+    ['is an error', 0, 'failed', { succeeded: 0, failed: 1 }],
+  ])('leaves with the child if it %s, and other steps stay', async (_, input, kind, counts) => {
+    await using local = await runLetter(input);
+
+    for (const key of ['called', 'listed', 'called']) await local.jobs.erase(lookUp, key);
+    await local.runUntilIdle();
+
+    expect(await local.jobs.readStep(letter, 'a', 'look')).toMatchObject({ kind });
+    expect(await local.jobs.readStep(letter, 'a', 'all')).toMatchObject({ value: counts });
+    expect(await local.jobs.readStep(letter, 'a', 'print')).toMatchObject({ value: 'printed' });
+    expect(await readTable(local, 'jobs')).not.toContain('Secret');
+    expect(await countObjects(local)).toBe(0);
+  });
+
+  it.each(['save', 'submit'] as const)(
+    'leaves in a second call if the first crashes at its write "%s"',
+    async (at) => {
+      const tidy = defineConsumer({
+        name: 'tidy',
+        events: render,
+        uses: [letter, lookUp],
+        handle: (_, { jobs }) => jobs.erase(lookUp, 'called'),
+      });
+      await using local = await startLocal({ jobs: [letter, lookUp, render], consumers: [tidy] });
+      await local.jobs.submit(letter, { key: 'a', input: 1 });
+      await local.runUntilIdle();
+      await local.jobs.submit(render, request);
+      local.faults.crash({ at, when: 'before' });
+
+      await local.runUntilIdle();
+
+      expect(await local.jobs.get(lookUp, 'called')).toMatchObject({ status: 'erased' });
+      expect(await local.jobs.readStep(letter, 'a', 'look')).toEqual({ kind: 'missing' });
+    },
+  );
+
+  it("leaves without restarting the parent's retention", async () => {
+    await using local = await runLetter(1);
+    await local.clock.advance(days(2));
+
+    await local.jobs.erase(lookUp, 'called');
+    await local.clock.advance(hours(26));
+
+    expect(await local.jobs.get(letter, 'a')).toBeUndefined();
+  });
+
+  it('stays out of a parent that was erased first', async () => {
+    await using local = await runLetter(1);
+
+    await local.jobs.erase(letter, 'a');
+    await local.jobs.erase(lookUp, 'called');
+
+    expect(await readTable(local, 'jobs')).not.toContain('step#');
   });
 });

@@ -46,6 +46,12 @@ export const recordField = (
   name: string,
 ): string => `${kind}#${name}`;
 
+/**
+ * Takes the place of an attempt's id in the `uploadedBy` of a step whose value was erased. The step then looks like one
+ * whose value was in S3 and has been deleted, which every release reports as `missing`.
+ */
+export const erasedUpload = 'erased';
+
 /** Whether a field is a kind of record that can contain the user's own names or data. */
 export const isUserRecordField = (field: string): boolean =>
   /^(step|wait|notification)#/.test(field);

@@ -1,9 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isUserRecordField } from '../../../../lib/core/stored/step-keys.ts';
+import {
+  erasedUpload,
+  isUserRecordField,
+  toStepKey,
+} from '../../../../lib/core/stored/step-keys.ts';
 import { maxTime } from '../../../../lib/core/time.ts';
 import { createJobView } from '../../../../lib/jobs/client/job-view.ts';
 import { jobSizes } from '../../../../lib/jobs/constants.ts';
-import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import { canRunAgain, hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { findRecord, listRecords, type WaitRecord } from '../../../../lib/jobs/row/records.ts';
 import type { RowRules, RowTransition } from './checker.ts';
 
@@ -106,9 +110,17 @@ function keepsRecords({ before, after }: RowTransition, kind: 'step' | 'notifica
     listRecords(before, kind).every(([name, record]) => {
       const next = findRecord(after, kind, name);
       if (kind === 'step' && next === undefined) return runsAgain({ before, after });
-      return isDeepStrictEqual(next, record);
+      return isDeepStrictEqual(next, record) || losesOutputOfChild({ before, after }, name);
     })
   );
+}
+
+/** Whether the erasure of a child removes its output from a parent that never runs again. */
+function losesOutputOfChild({ before, after }: RowTransition, name: string): boolean {
+  const step = findRecord(after, 'step', name);
+  const isCall = findRecord(before, 'children', toStepKey(name))?.count === 1;
+  const isErased = step?.uploadedBy === erasedUpload && step.json === undefined;
+  return isCall && isErased && hasEnded(before) && !canRunAgain(before);
 }
 
 const runsAgain = ({ before, after }: RowTransition) => hasEnded(before) && !hasEnded(after);
