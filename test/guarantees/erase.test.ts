@@ -377,3 +377,47 @@ describe("a child's output in its parent", () => {
     expect(await readTable(local, 'jobs')).not.toContain('step#');
   });
 });
+
+describe("a job's error messages", () => {
+  const mail = defineJob({
+    name: 'mail',
+    input: z.string(),
+    async run({ input, generation }) {
+      if (generation === 1) throw new Error(`no such address: ${input}`);
+    },
+  });
+
+  it.each([
+    ['immediately', 0],
+    ['although the first deletion crashes', 1],
+  ])('are deleted %s, and those of other jobs stay', async (_, crashes) => {
+    await using local = await startLocal({ jobs: [mail] });
+    for (const key of ['ada@', 'bob@']) await local.jobs.submit(mail, { key, input: key });
+    await local.runUntilIdle();
+    expect(await readTable(local, 'messages')).toContain('ada@');
+
+    await local.jobs.erase(mail, 'ada@');
+    if (crashes > 0) local.faults.crash({ at: 'commit', when: 'before' });
+    await local.runUntilIdle();
+
+    expect(await readTable(local, 'messages')).not.toContain('ada@');
+    expect(await readTable(local, 'messages')).toContain('bob@');
+  });
+
+  it('are deleted a day later if a slow worker saves one after the erasure', async () => {
+    await using local = await startLocal({ jobs: [mail] });
+    await local.jobs.submit(mail, { key: 'a', input: 'ada@' });
+    await local.runUntilIdle();
+    const [fields] = await Array.fromAsync(local.backend.store.scan('messages'));
+    assert(fields);
+    await local.jobs.erase(mail, 'a');
+    await local.runUntilIdle();
+
+    const key = { pk: String(fields['pk']), sk: String(fields['sk']) };
+    await local.backend.store.commit([{ table: 'messages', key, when: [], kind: 'put', fields }]);
+    expect(await readTable(local, 'messages')).toContain('ada@');
+    await local.clock.advance(hours(25));
+
+    expect(await readTable(local, 'messages')).not.toContain('ada@');
+  });
+});

@@ -10,9 +10,13 @@
 import { formatStack } from '../../core/failures/error-stack.ts';
 import type { Failure } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { InvocationScope } from '../../core/ports/invocation-scope.ts';
 import type { StoreWrite } from '../../core/ports/store.ts';
 import { durations } from '../../core/resources/timeouts-and-sizes.ts';
-import { failedAttemptKey, refusedWriteKey } from '../../core/stored/job-keys.ts';
+import { failedAttemptKey, historyKey, refusedWriteKey } from '../../core/stored/job-keys.ts';
 import { tables } from '../../core/stored/names.ts';
 import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts';
 import type { Superseded } from '../fencing.ts';
@@ -95,4 +99,20 @@ export function buildRefusalWrite(
       ttl: timeToLive(time, durations.recordRetention),
     },
   };
+}
+
+/** Deletes the history rows of an erased job, whose error messages may contain personal data. Returns their number. */
+export async function deleteHistory(
+  backend: Pick<Backend, 'store' | 'clock' | 'random'>,
+  id: JobId,
+  scope?: InvocationScope,
+): Promise<number> {
+  let count = 0;
+  const pk = historyKey(id);
+  for await (const { sk } of backend.store.query(tables.messages, { pk })) {
+    const key = { pk, sk: String(sk) };
+    await tryCommit(backend, [{ table: tables.messages, key, when: [], kind: 'delete' }], scope);
+    count += 1;
+  }
+  return count;
 }

@@ -8,13 +8,13 @@
 import type { JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Bucket } from '../../core/ports/bucket.ts';
-import { tryCommit } from '../../core/ports/commit.ts';
 import { historyKey } from '../../core/stored/job-keys.ts';
 import { tables } from '../../core/stored/names.ts';
 import { getIncarnationPrefix, inputPrefix } from '../../core/stored/s3-keys.ts';
 import { type ChangeResult, changeJob } from '../client/operator-actions.ts';
 import { createEngine } from '../engine/create-engine.ts';
 import { type Engine, type JobCheck, tryWrites } from '../engine/engine.ts';
+import { deleteHistory } from '../engine/history.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { readJobOrThrow } from '../engine/malformed-rows.ts';
 import { unchangedConditions } from '../fencing.ts';
@@ -56,13 +56,7 @@ export async function eraseJob(
   if (kind === 'missing' || job?.erasedAt === undefined) return { kind: 'missing' };
 
   const { objects, left } = await deleteObjects(backend.bucket, job);
-  let rows = 0;
-  const pk = historyKey(id);
-  for await (const { sk } of backend.store.query(tables.messages, { pk })) {
-    const key = { pk, sk: String(sk) };
-    await tryCommit(backend, [{ table: tables.messages, key, when: [], kind: 'delete' }]);
-    rows += 1;
-  }
+  const rows = await deleteHistory(backend, id);
   return { kind: kind === 'changed' ? kind : 'already', objects, left, rows };
 }
 
