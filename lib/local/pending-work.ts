@@ -98,7 +98,7 @@ function isPending(job: JobRow, now: number): boolean {
     return job.reason === 'retry' || job.reason === 'rate' || Number(job.wakeAt) <= now;
   // The job has ended, and the cleanup function will visit it. We don't wait until the job's retention is over, or for
   // the cleanup's second search for unused files.
-  if (partition === 'clean') {
+  if (partition === 'clean' || partition === 'expire') {
     const isBeingDeleted = job.expiredAt !== undefined;
     const awaitsFirstFileCleanup = !!job.mayHaveOrphans && job.sweptAt === undefined;
     return isBeingDeleted || awaitsFirstFileCleanup;

@@ -19,6 +19,7 @@ export type DuePartition =
   | 'send'
   | 'blocked'
   | 'clean'
+  | 'expire'
   | `${'run' | 'wake' | 'behind'}#${string}`;
 
 export const formatDueKey = (partition: DuePartition, shard: number): string =>
@@ -30,7 +31,7 @@ export const listDueKeys = (partition: DuePartition): readonly string[] =>
 
 /** Whether a `dueKey` belongs to this kind of partition, whatever the job's name and the shard. */
 export const isDueKeyOf = (
-  kind: 'check' | 'clean' | 'run' | 'wake',
+  kind: 'check' | 'clean' | 'expire' | 'run' | 'wake',
   dueKey: string | undefined,
 ): boolean => dueKey?.startsWith(`${kind}#`) === true;
 

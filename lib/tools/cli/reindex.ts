@@ -9,7 +9,7 @@ import { formatDryRun } from './format.ts';
 export const reindex = defineCommand({
   options: riskyActionOptions,
   notes: `Run this command in two situations:
-- You have changed how long a job is kept (its "retention"), and deployed that.
+- You have set or lowered a job's "retention", and deployed that.
   The command applies the new value to the jobs that had already finished.
 - You have restored rows of the jobs table from a backup. The command gives the
   restored jobs their places in their groups and limits again.

@@ -69,7 +69,8 @@ describe('reindex after a change of the retention', () => {
     const report = await reindexJobs(deploy(local, days(count)));
 
     const ttl = Number(before['ttl']) + (count - 10) * 86_400;
-    expect(local.row('jobs', keyOf('note', 'a'))).toEqual({ ...before, ttl });
+    const dueAt = Number(before['changedAt']) + days(count);
+    expect(local.row('jobs', keyOf('note', 'a'))).toEqual({ ...before, dueAt, ttl });
     expect(report).toEqual({
       jobs: 1,
       updatedJobs: 1,
@@ -86,6 +87,17 @@ describe('reindex after a change of the retention', () => {
     await reindexJobs(deploy(local, undefined));
 
     expect(local.row('jobs', keyOf('note', 'a'))).not.toHaveProperty('ttl');
+  });
+
+  it('hands a job that has only a time to live to the sweeper', async () => {
+    await using local = await startLocal({ jobs: [note] });
+    const before = await endNote(local);
+    const set = { ttl: Math.ceil(Number(before['dueAt']) / 1_000) };
+    await edit(local, keyOf('note', 'a'), { kind: 'update', set, remove: ['dueKey', 'dueAt'] });
+
+    await reindexJobs(local.backend);
+
+    expect(local.row('jobs', keyOf('note', 'a'))).toEqual(before);
   });
 
   it('leaves the expiry of a kind that was removed', async () => {

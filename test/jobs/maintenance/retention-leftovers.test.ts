@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { describe, expect, it, vi } from 'vitest';
+import { assert, describe, expect, it, vi } from 'vitest';
 import type { Row } from '../../../lib/core/ports/store.ts';
 import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { days, defineJob, hours, permanent } from '../../../lib/index.ts';
@@ -27,7 +27,7 @@ async function listRows({ backend }: LocalEnvironment, prefix = ''): Promise<Row
 
 describe('a job without objects', () => {
   it.each(['succeeded', 'failed', 'cancelled'])(
-    'expires by its time to live after it has %s, without the sweeper or a listing of S3',
+    'expires after it has %s, without a listing of S3',
     async (status) => {
       using list = vi.spyOn(MemoryBucket.prototype, 'list');
       await using local = await startLocal({ jobs: [note] });
@@ -38,16 +38,37 @@ describe('a job without objects', () => {
       const row = local.row('jobs', jobRowKey(createJobId('note', 'a')));
       expect(row).toMatchObject({
         status,
-        ttl: Math.ceil((Number(row?.['changedAt']) + days(3)) / 1_000),
+        ttl: Math.ceil((Number(row?.['changedAt']) + days(10)) / 1_000),
       });
-      expect(row).not.toHaveProperty('dueKey');
       await local.clock.advance(hours(8));
 
       expect(await listRows(local)).toEqual([]);
-      expect(local.telemetry('jobs-deleted')).toEqual([]);
+      expect(local.telemetry('jobs-deleted')).toMatchObject([{ count: 1 }]);
       expect(list).not.toHaveBeenCalled();
     },
   );
+
+  it.each([
+    ['is raised', { retention: days(30) }, [true, false]],
+    ['is removed', { retention: undefined }, [true, true]],
+    ['leaves with its definition', undefined, [false, false]],
+  ])('follows a retention that %s after its end', async (_, settings, expected) => {
+    await using local = await startLocal({ jobs: [note] });
+    await local.jobs.submit(note, { key: 'a', input: '' });
+    await local.clock.advance(hours(71));
+
+    const deployed = await local.backend.readDeployedJobs?.();
+    assert(deployed);
+    if (settings) Object.assign(deployed, { note: settings });
+    else Reflect.deleteProperty(deployed, 'note');
+    const exists = [];
+    for (const wait of [days(26), days(2)]) {
+      await local.clock.advance(wait);
+      exists.push((await local.jobs.get(note, 'a')) !== undefined);
+    }
+
+    expect(exists).toEqual(expected);
+  });
 
   it('loses its time to live when it is retried', async () => {
     await using local = await startLocal({ jobs: [note] });

@@ -332,6 +332,46 @@ describe('an expired job', () => {
   });
 });
 
+describe('a sweeper that is behind', () => {
+  const note = defineReport({ name: 'note', run: async () => {} });
+
+  async function endBoth() {
+    const readDeployedJobs = async () => describeJobs([report, note]);
+    const backend = { ...createTestBackend(), readDeployedJobs };
+    const jobs = createJobs(backend);
+    for (const job of [note, report]) {
+      await jobs.submit(job, { key: 'a', input: '' });
+      await deliverLastJobMessage(backend, job);
+      await runRelay(backend);
+      advanceClock(backend, hours(1));
+    }
+    advanceClock(backend, days(3));
+    const listLeft = () => backend.store.rawRows('jobs').map(({ name }) => name);
+    return { backend, listLeft };
+  }
+
+  it('deletes a job with a file before an older job that has none', async () => {
+    const { backend, listLeft } = await endBoth();
+    vi.spyOn(backend.bucket, 'delete').mockImplementationOnce(async () => {
+      advanceClock(backend, seconds(56));
+    });
+
+    await sweepHandler(backend)({}, createContext(backend));
+
+    expect(listLeft()).toEqual(['note']);
+  });
+
+  it('leaves a job without files to the time to live after a week', async () => {
+    const { backend, listLeft } = await endBoth();
+
+    backend.store.deleteExpired((backend.clock.now() + days(6)) / 1_000);
+    expect(listLeft()).toContain('note');
+    backend.store.deleteExpired((backend.clock.now() + days(7)) / 1_000);
+
+    expect(listLeft()).toEqual(['report']);
+  });
+});
+
 const otherId = createJobId('other', 'a');
 
 it.each([

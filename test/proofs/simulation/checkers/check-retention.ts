@@ -29,16 +29,19 @@ export function createExpiryChecker({ settings, clock }: LocalParts): Checker {
       if (before.expiredAt === undefined && after.expiredAt !== undefined)
         return checkTime(before, clock.now() + durations.clockSkew);
       if (after.ttl === undefined) return undefined;
-      return checkTime(after, after.ttl * 1_000) ?? checkNoObjects(after);
+      const time = Math.min(after.ttl * 1_000, after.dueAt ?? Infinity);
+      return checkTime(after, time) ?? checkNoObjects(after);
     },
   };
 }
 
 /** Checks that the sweeper deletes only expired jobs, their rows last, and never the input of the key's next job. */
-export function createDeletionChecker({ bucket }: LocalParts): Checker {
+export function createDeletionChecker({ bucket, clock }: LocalParts): Checker {
   function checkDeletedJob(job: JobRow): string | undefined {
-    const { id, expiredAt } = job;
-    if (expiredAt === undefined) return `job ${id} was deleted, but it had not expired`;
+    const { id, expiredAt, ttl, dueAt = Infinity } = job;
+    // A job with a time to live owns only its row, so the sweeper deletes it without marking it first.
+    const isDue = ttl !== undefined && dueAt <= clock.now() + durations.clockSkew;
+    if (expiredAt === undefined && !isDue) return `job ${id} was deleted, but it had not expired`;
     const [key] = bucket.keys(getIncarnationPrefix(job));
     return key && `job ${id} was deleted before its object ${key}`;
   }

@@ -117,7 +117,7 @@ async function deleteIfExpired(local: SimulatedEnvironment, id: JobId): Promise<
   const job = readJobRow(local, id);
   if (job === undefined || !hasEnded(job)) return;
   // Until then, its group, its limit or its consumers still need it.
-  if (job.dueKey !== undefined && !job.dueKey.startsWith('clean#')) return;
+  if (job.dueKey !== undefined && !/^(clean|expire)#/.test(job.dueKey)) return;
   if (addDuration(job.changedAt, hours(24)) > clock.now()) return;
   const deletion: StoreWrite = { kind: 'delete', table: 'jobs', key: jobRowKey(id), when: [] };
   await commitWithRetry(backend, [deletion]);
