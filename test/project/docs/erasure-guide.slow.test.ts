@@ -14,7 +14,7 @@ const kilobyte = 1024;
 /** Returns a string whose JSON, with its two quotes, has this many bytes. */
 const createText = (bytes: number) => 'x'.repeat(bytes - 2);
 
-describe('"Delete files and error messages sooner"', () => {
+describe('"Delete files sooner"', () => {
   /** Lets a job fail after two steps, and waits until the cleanup has nothing left to do for it. */
   async function failProfile(inputBytes: number, bytesPerStep: number) {
     const profile = defineJob({
@@ -64,22 +64,19 @@ describe('"Delete files and error messages sooner"', () => {
     expect(await listObjects()).toEqual([]);
   });
 
-  it('keeps the error of a failed attempt for 36 days, despite jobs.erase', async () => {
-    const { erase, clock, show } = await failLargeProfile();
+  it('no longer shows the error of a failed attempt after jobs.erase', async () => {
+    const { erase, local, show } = await failLargeProfile();
+    expect(await show()).toContain('ada@example.com');
 
     await erase();
+    await local.runUntilIdle();
 
-    // The attempt failed two days before the erasure.
-    await clock.advance(days(33));
-    expect(await show()).toContain('ada@example.com');
-    await clock.advance(days(5));
     expect(await show()).not.toContain('ada@example.com');
   });
 
-  it('lets the command delete the error immediately, and the objects within an hour', async () => {
-    const { erase, clock, local, lanekeeper, listObjects, show } = await failLargeProfile();
+  it('lets the command delete the objects within an hour', async () => {
+    const { erase, clock, local, lanekeeper, listObjects } = await failLargeProfile();
     await erase();
-    expect(await show()).toContain('ada@example.com');
 
     // The policy of the bucket that lanekeeper creates lets only the cleanup delete objects.
     const denial = Object.assign(new Error('denied'), { name: 'AccessDenied' });
@@ -87,7 +84,6 @@ describe('"Delete files and error messages sooner"', () => {
     await lanekeeper('jobs erase profile ada --reason request');
     policy.mockRestore();
 
-    expect(await show()).not.toContain('ada@example.com');
     expect(await listObjects()).toEqual(['input', 'second']);
     await clock.advance(hours(1));
     expect(await listObjects()).toEqual([]);
