@@ -13,7 +13,10 @@ import type { JobRow, Parent } from '../row/job-row.ts';
 import { findRecord, listRecords } from '../row/records.ts';
 
 /** The values that a `job.all` with one child can save. Nothing else in the row tells that step from a `job.call`. */
-const countsOfOneChild = ['{"succeeded":1,"failed":0}', '{"succeeded":0,"failed":1}'];
+const countsOfOneChild: readonly string[] = [
+  '{"succeeded":1,"failed":0}',
+  '{"succeeded":0,"failed":1}',
+];
 
 /** Removes a child's output from its parent's step. The caller must have checked that the parent never runs again. */
 export async function eraseOutputInParent(engine: Engine, child: JobRow): Promise<void> {

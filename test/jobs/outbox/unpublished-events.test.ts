@@ -70,7 +70,7 @@ describe('an event that its target rejects', () => {
     await runRelay(backend);
 
     const report = await replayEvents(backend, { since: '1970-01-01T00:00Z' }, { dryRun: true });
-    backend.store.deleteExpired((backend.clock.now() + days(31)) / 1_000);
+    backend.store.deleteExpired((backend.clock.now() + days(38)) / 1_000);
 
     expect(report).toMatchObject({ events: 1 });
     expect(backend.store.rawRows('jobs')).toMatchObject([{ key: 'a' }]);

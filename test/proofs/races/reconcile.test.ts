@@ -103,7 +103,7 @@ describe('the events of a job', () => {
       await stage.work();
       store.before(jobRow, async () => {
         await stage.relay('a');
-        stage.advance(days(31));
+        stage.advance(days(38));
         await submit('a');
         await stage.work();
       });
@@ -154,7 +154,7 @@ describe('a failed job that is retried', () => {
       stage.advance(days(29));
       await retry('a');
 
-      stage.advance(days(2));
+      stage.advance(days(9));
       await stage.settle();
 
       expect(stage.status('a')).toBe('succeeded');
