@@ -57,6 +57,12 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'cleanup: dynamodb:Query on table jobs',
     'cleanup: keys children# in table jobs',
   ],
+  'The relay deletes the error messages of an erased job, and the timer and the cleanup those that it has missed':
+    [
+      'cleanup: dynamodb:DeleteItem on table messages',
+      'relay: dynamodb:DeleteItem on table messages',
+      'timer: keys history# in table messages',
+    ],
   'The timer deletes the row of a schedule that a deployment has removed': [
     'timer: dynamodb:DeleteItem on table messages',
   ],

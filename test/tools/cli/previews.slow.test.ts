@@ -198,7 +198,7 @@ describe('the preview of reindex', () => {
     const { id } = await local.jobs.submit(report, { key: 'a', input: null });
     await local.runUntilIdle();
     // The job has finished while its retention was longer.
-    const set = { ttl: 4_000_000_000 };
+    const set = { dueAt: 4_000_000_000_000, ttl: 4_000_000_000 };
     await store.commit([{ table: tables.jobs, key: jobRowKey(id), when: [], kind: 'update', set }]);
     expect(await preview()).toMatch(/^- This updates 1 of 1 job/);
 
