@@ -28,7 +28,7 @@ export async function eraseOutputInParent(engine: Engine, child: JobRow): Promis
   });
 }
 
-/** The write changes neither the parent's version nor its `changedAt`, so the parent's retention doesn't start again. */
+/** The write changes neither the parent's version nor its `changedAt`, so its retention doesn't start again. */
 function buildRemoval(job: JobRow, { incarnation, step }: Parent): Transition | undefined {
   if (job.incarnation !== incarnation || findRecord(job, 'children', step)?.count !== 1)
     return undefined;
