@@ -1,6 +1,7 @@
 import type { JobAnswer, OutputOf } from '../batch/answers.ts';
 import { resolveRetryPolicy } from '../batch/retries/retry-policy.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
+import type { RefuseUnlisted } from '../core/values/listed-fields.ts';
 import { createDeclaration, type JobDeclaration } from './declare-job.ts';
 import {
   checkCode,
@@ -50,9 +51,11 @@ export function defineJob<
   Output,
   Notifications,
   const Used extends Usable = never,
+  Returned extends JobAnswer<Output> = JobAnswer<Output>,
 >(
   declaration: JobDeclaration<Name, In, Out, Output, Notifications>,
-  settings: CodeSettings<Name, In, Out, NoInfer<JobAnswer<Output>>, Notifications, Used>,
+  settings: CodeSettings<Name, In, Out, Returned, Notifications, Used> &
+    NoInfer<RefuseUnlisted<OutputOf<Returned>, Output>>,
 ): Job<Name, In, Output, Notifications>;
 export function defineJob(first: object, second?: object): Job {
   if (second === undefined)

@@ -1,5 +1,6 @@
 import type { brand, GroupId, JobId } from '../core/ids.ts';
 import type { FunctionSettings } from '../core/resources/function-settings.ts';
+import type { OnlyListed } from '../core/values/listed-fields.ts';
 
 /**
  * A type of job, as {@link defineJob} or {@link declareJob} returns it. It doesn't need a connection to AWS, so the
@@ -55,6 +56,9 @@ export interface JobRequest<In> {
   // biome-ignore lint/style/noRestrictedGlobals: a type doesn't read the clock.
   readonly startAt?: Date;
 }
+
+/** Refuses the argument `Given` at compile time if its `input` has a field that the job's schema doesn't list. */
+export type OnlyListedInput<J extends Job, Given> = OnlyListed<Given, 'input', TypesOf<J>['in']>;
 
 /** The fields that identify a submitted job. */
 export interface JobIdentity {

@@ -12,6 +12,7 @@ import { throwIfAborted } from '../core/invocation/on-abort.ts';
 import { durations } from '../core/resources/timeouts-and-sizes.ts';
 import { toSqlKey } from '../core/stored/queue-keys.ts';
 import { minutes } from '../core/time.ts';
+import type { Permissions } from '../jobs/tables/uses.ts';
 import { describeSharedOnceName, type OnceHandler } from '../queues/inbox.ts';
 import { type Database, throwAsOutage } from './database.ts';
 import type { Transactions } from './transactions.ts';
@@ -65,12 +66,13 @@ export class Inbox<Tx> {
    * config finds this earlier, unless a `handleOnce` is wrapped in another function. Here we can only notice it if both
    * handlers run in one process, as they do in a test or under `lanekeeper dev`.
    */
-  claimName(once: OnceHandler, owner: string): void {
+  claimName(once: OnceHandler, { owner, mayWrapOnce }: Permissions): void {
     const key = this.#database.host.keyPrefix + once.name;
     const first = this.#claims.get(key) ?? { owner, once };
     this.#claims.set(key, first);
     // A single owner can have several results with one name, because a handler may call `handleOnce` for each message.
-    if (first.owner !== owner && first.once !== once)
+    // Consumers get the same events, so even one shared result is a mistake if a wrapper gives it different work.
+    if (first.owner !== owner && (first.once !== once || mayWrapOnce))
       throw settingFailure(describeSharedOnceName(first.owner, owner, once.name));
   }
 

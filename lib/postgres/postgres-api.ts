@@ -4,11 +4,16 @@ import type { RetryLaterAnswer } from '../batch/answers.ts';
 import type { HandlerPromise, UnknownPromise } from '../batch/returned-values.ts';
 import type { HandlerContext } from '../core/invocation/handler-context.ts';
 import type { Duration } from '../core/time.ts';
+import type { RefuseUnlisted } from '../core/values/listed-fields.ts';
 import type { Schema } from '../core/values/schema.ts';
 import type { Jsonable } from '../core/values/values.ts';
 import type { Attempt } from '../jobs/definition/attempt-api.ts';
-import type { CheckedStepValue, NotificationRequest } from '../jobs/definition/steps-api.ts';
-import type { Job, JobRequest, TypesOf } from '../jobs/job.ts';
+import type {
+  CheckedStepValue,
+  NotificationRequest,
+  OnlyListedData,
+} from '../jobs/definition/steps-api.ts';
+import type { Job, JobRequest, OnlyListedInput, TypesOf } from '../jobs/job.ts';
 import type { InUses, UsedPostgres } from '../jobs/tables/uses.ts';
 import type { QueueContext } from '../queues/queue-context.ts';
 import type { Database } from './database.ts';
@@ -76,7 +81,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
        */
       readonly group: string;
       /** The message's body, which can be up to 255 KB of JSON. */
-      readonly body: Body & Jsonable<Body>;
+      readonly body: Body & Jsonable<Body> & NoInfer<RefuseUnlisted<Body, BodyOf<Targets[Name]>>>;
     },
   ): Promise<string>;
   /**
@@ -91,7 +96,11 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    *
    * @throws Failure `transaction-missing`, or the same Failure as `jobs.submit` if the request is invalid
    */
-  submit<J extends Job>(tx: Tx, job: J, request: JobRequest<TypesOf<J>['in']>): Promise<string>;
+  submit<J extends Job, Given = unknown>(
+    tx: Tx,
+    job: J,
+    request: JobRequest<TypesOf<J>['in']> & OnlyListedInput<J, Given>,
+  ): Promise<string>;
   /**
    * Sends a notification to a job as part of the transaction `tx`. If `tx` commits, the relay (a built-in function)
    * delivers the notification as `jobs.notify` would.
@@ -107,11 +116,12 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * @throws Failure `transaction-missing` or `job-key-invalid`, or the same Failure as `jobs.notify` if the
    * notification is invalid
    */
-  notify<J extends Job>(
+  notify<J extends Job, Given = unknown>(
     tx: Tx,
     job: J,
     key: string,
-    notification: NotificationRequest<TypesOf<J>['notifications']>,
+    notification: NotificationRequest<TypesOf<J>['notifications']> &
+      OnlyListedData<TypesOf<J>['notifications'], Given>,
   ): Promise<string>;
   /**
    * Cancels a job as part of the transaction `tx`. If `tx` commits, the effect is that of `jobs.cancel` without

@@ -7,6 +7,7 @@
  */
 
 import { type Failure, unavailable } from '../core/failures/failure.ts';
+import { makeUncatchable } from '../core/failures/uncatchable.ts';
 import { toFields } from '../core/values/fields.ts';
 
 /** A transaction of Postgres.js is a function with a `savepoint` method, and has `begin` only from version 4. */
@@ -55,5 +56,5 @@ function readPath(value: unknown, ...names: string[]): unknown {
 
 /** We report the mistake as an outage, so that messages and jobs wait until a corrected version is deployed. */
 function unsafeClientFailure(message: string): Failure {
-  return unavailable('setting-invalid', message);
+  return makeUncatchable(unavailable('setting-invalid', message));
 }

@@ -8,7 +8,7 @@ import { definePlainTable, own } from '../support/tables.ts';
 const rightWrite = { update: own, key: { pk: 'sum', sk: 'row' }, add: { count: 1 } };
 const otherKeys = defineTable({
   name: 'own',
-  item: z.object({ pk: z.string() }),
+  item: z.looseObject({ pk: z.string() }),
   partitionKey: 'pk',
 });
 const wrongKey = { ...rightWrite, update: otherKeys as never, key: { pk: 'sum' } as never };

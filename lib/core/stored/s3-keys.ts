@@ -63,6 +63,12 @@ export function parseCandidateKey(
 export const stepValueName = (stepName: string): string => `steps/${toObjectName(stepName)}`;
 
 /**
+ * Returns the last part of the key of an input's generated defaults, if they don't fit into the job's row. They are
+ * stored like the value of a step with an empty name, which no real step can have.
+ */
+export const inputDefaultsName = (): string => stepValueName('');
+
+/**
  * Returns a name that is safe in an S3 key and in a URL. A name of up to 128 letters, digits, `_`, `.` and `-` stays as
  * it is, except for `.` and `..`. Any other name is encoded.
  */

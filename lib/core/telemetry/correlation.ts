@@ -3,8 +3,8 @@
  * stores those fields in an `AsyncLocalStorage`, and loggers read them with `getCorrelation`.
  */
 
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Instrument, TracedWork } from '../ports/backend.ts';
+import { getSharedStorage } from '../shared-storage.ts';
 import type { JobFields } from './telemetry-event.ts';
 import { findTraceContext } from './trace-context.ts';
 
@@ -51,17 +51,7 @@ interface CurrentWork {
   readonly body: string | undefined;
 }
 
-/**
- * Returns the process's only storage. We keep it on `globalThis`, because in a monorepo the logger and the handler may
- * import two copies of this library. Invocations still share no state, because a stored value is visible only to the
- * work that it was stored for.
- */
-function getWorkStorage(): AsyncLocalStorage<CurrentWork> {
-  const field = Symbol.for('lanekeeper.currentWork');
-  const globals: object & { [field]?: AsyncLocalStorage<CurrentWork> } = globalThis;
-  globals[field] ??= new AsyncLocalStorage();
-  return globals[field];
-}
+const getWorkStorage = () => getSharedStorage<CurrentWork>('currentWork');
 
 /**
  * Returns the fields that identify the message or job that the calling code is processing, so that you can add them to

@@ -6,6 +6,7 @@
  */
 
 import { type Failure, fatal } from '../../core/failures/failure.ts';
+import { makeUncatchable } from '../../core/failures/uncatchable.ts';
 import type { StoreCondition } from '../../core/ports/store.ts';
 import { hashInput } from '../../core/stored/hashes.ts';
 import type { Instant } from '../../core/time.ts';
@@ -136,9 +137,11 @@ function guardNotifications(job: JobRow, action: Retry): readonly StoreCondition
   // A notification doesn't raise the job's version, so the write needs a condition of its own to notice a new one.
   if (names.size === 0) return [noNewNotification(job)];
   const list = [...names].map((name) => JSON.stringify(name)).join(', ');
-  throw fatal(
-    'job-notified',
-    `job ${job.id} was not retried, because it has received notifications (${list}) that would also count for the new input. For example, an approval of the old amount would approve the new amount. Replace the job as described in ${replacementGuide}. Retry it with "reuseNotifications" only if those notifications still apply, or if the job's code checks that they do`,
+  throw makeUncatchable(
+    fatal(
+      'job-notified',
+      `job ${job.id} was not retried, because it has received notifications (${list}) that would also count for the new input. For example, an approval of the old amount would approve the new amount. Replace the job as described in ${replacementGuide}. Retry it with "reuseNotifications" only if those notifications still apply, or if the job's code checks that they do`,
+    ),
   );
 }
 

@@ -6,16 +6,20 @@
  * `postgres.notify` and `postgres.cancel` can't do, so a transaction may need their answers.
  */
 
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { unavailable } from '../../core/failures/failure.ts';
+import { makeUncatchable, rethrowUncatchable } from '../../core/failures/uncatchable.ts';
+import { getSharedStorage } from '../../core/shared-storage.ts';
 
-const currentTransaction = /* @__PURE__ */ new AsyncLocalStorage<{ isOpen: boolean } | undefined>();
+const getStorage = () => getSharedStorage<{ isOpen: boolean } | undefined>('transaction');
 
-/** Runs the user's code of a transaction. Callbacks that it leaves behind may submit jobs once it has ended. */
+/**
+ * Runs the user's code of a transaction. It throws even if that code has caught our refusal, because the SQL would
+ * otherwise commit without its job. Callbacks that the code leaves behind may submit jobs once it has ended.
+ */
 export async function runInTransaction<T>(code: () => T | PromiseLike<T>): Promise<T> {
   const transaction = { isOpen: true };
   try {
-    return await currentTransaction.run(transaction, code);
+    return await getStorage().run(transaction, () => rethrowUncatchable(code));
   } finally {
     transaction.isOpen = false;
   }
@@ -23,15 +27,17 @@ export async function runInTransaction<T>(code: () => T | PromiseLike<T>): Promi
 
 /** Runs code that doesn't belong to its caller's transaction. */
 export function runOutsideTransaction<T>(code: () => T): T {
-  return currentTransaction.run(undefined, code);
+  return getStorage().run(undefined, code);
 }
 
 /** @throws Failure `submit-in-transaction` */
 export function requireNoTransaction(method: string): void {
-  if (!currentTransaction.getStore()?.isOpen) return;
+  if (!getStorage().getStore()?.isOpen) return;
   // We report this mistake as an outage, so that messages and jobs wait until a corrected version is deployed.
-  throw unavailable(
-    'submit-in-transaction',
-    `${method} was called inside a PostgreSQL transaction, whose rollback wouldn't undo it. Use postgres.submit(tx, job, request) for each job, which creates the job only if the transaction commits`,
+  throw makeUncatchable(
+    unavailable(
+      'submit-in-transaction',
+      `${method} was called inside a PostgreSQL transaction, whose rollback wouldn't undo it. Use postgres.submit(tx, job, request) for each job, which creates the job only if the transaction commits`,
+    ),
   );
 }

@@ -11,6 +11,7 @@ import type { Duration } from '../../core/time.ts';
 export type ScheduleSettings<In> = ScheduleFields<In> &
   (ConstantInput<In> | ComputedInputNeedsOverlap<In>);
 
+/** The settings of any schedule. */
 interface ScheduleFields<In> {
   /**
    * A cron expression with five fields: minute, hour, day of month, month and day of week. For example, `30 2 * * *`
@@ -62,13 +63,18 @@ interface ScheduleFields<In> {
   readonly overlap?: 'skip' | 'queue';
 }
 
+/** A schedule whose runs all get the same input. */
 interface ConstantInput<In> {
+  /** The input of each run. */
   readonly input: In;
 }
 
 // The compiler shows this name if `overlap` is missing. It does so only while this is the union's last member, and
 // is generic like the first.
+/** A schedule that may compute its input, and must therefore choose its `overlap`. */
 interface ComputedInputNeedsOverlap<In> {
+  /** The input of each run, or a function that computes it. */
   readonly input: ScheduleFields<In>['input'];
+  /** What happens if the previous run hasn't finished. */
   readonly overlap: 'skip' | 'queue';
 }

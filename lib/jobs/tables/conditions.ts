@@ -5,8 +5,8 @@ import { isBytes } from '../../core/values/json.ts';
 
 type CreateFailure = (problem: string) => Failure;
 
-/** The name by which tests and diagnostics know the user's conditions. */
-const guard = 'when';
+/** The label of the user's conditions, which tells them from the conditions that we add to a write. */
+export const userGuard = 'when';
 
 const operators = {
   eq: 'equals',
@@ -25,11 +25,11 @@ const operators = {
  */
 export function convertCondition(when: unknown, invalid: CreateFailure): readonly StoreCondition[] {
   if (when === undefined) return [];
-  if (when === 'exists') return [{ kind: 'present', guard }];
-  if (when === 'absent') return [{ kind: 'absent', guard }];
+  if (when === 'exists') return [{ kind: 'present', guard: userGuard }];
+  if (when === 'absent') return [{ kind: 'absent', guard: userGuard }];
   if (!Array.isArray(when) || when.length === 0) return convertComparisons(when, invalid);
   const alternatives = Array.from(when, (inner) => convertComparisons(inner, invalid));
-  return [{ kind: 'any', alternatives, guard }];
+  return [{ kind: 'any', alternatives, guard: userGuard }];
 }
 
 function convertComparisons(
@@ -55,14 +55,15 @@ function convertComparison(
   const path = `when.${field}.${operator}`;
   if (operator === 'exists') {
     if (typeof value !== 'boolean') throw invalid(`needs true or false in ${path}`);
-    return { kind: value ? 'present' : 'absent', field, guard };
+    return { kind: value ? 'present' : 'absent', field, guard: userGuard };
   }
   if (!Object.hasOwn(operators, operator))
     throw invalid(
       `has the unknown comparison ${path}. Use one of ${Object.keys(operators).join(', ')}, exists`,
     );
   const kind = operators[operator as keyof typeof operators];
-  if (canCompare(operator, value)) return { kind, field, value, guard } as StoreCondition;
+  if (canCompare(operator, value))
+    return { kind, field, value, guard: userGuard } as StoreCondition;
   throw invalid(
     `can't compare with a value of the type ${typeof value} in ${path}. Use a string, a number or bytes, and for eq and ne also a boolean or null`,
   );

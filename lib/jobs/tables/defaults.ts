@@ -15,8 +15,8 @@
  * | `price: 5`, a default of 500 that it divides by 100 | reads as 0.05  | (not tried)       | leave it out |
  * | `iban`, which it decrypts from `sealed`             | reads the same | reads the same    | leave it out |
  *
- * The tests can miss a default, or mistake a computed attribute for one. docs/guides/use-a-table.md tells users which
- * schemas cause that, and what to do.
+ * If the tests miss a default, unstored-defaults.ts refuses the later write that needs it. If they mistake a computed
+ * attribute for a default, fallbacks.ts refuses the `put`.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -24,7 +24,9 @@ import { isFailure } from '../../core/failures/failure.ts';
 import { copyArgument } from '../../core/values/copy-argument.ts';
 import { type Fields, toFields } from '../../core/values/fields.ts';
 import type { Table } from './define-table.ts';
+import { refuseFallbacks } from './fallbacks.ts';
 import { parseItem } from './items.ts';
+import { refuseUnlistedInRow } from './unlisted-writes.ts';
 
 /** The name and the value of an attribute that may be a default. */
 type Attribute = readonly [name: string, value: unknown];
@@ -52,10 +54,13 @@ export async function addDefaults(table: Table, subject: string, item: unknown):
     ...Object.fromEntries(attributes),
   });
   const put: Put = { parsed: await parse(item), parseWith: (attributes) => parse(add(attributes)) };
+  await refuseUnlistedInRow(table, subject, { given: item, parsed: put.parsed });
   const added = Object.entries(put.parsed).filter(
     ([name, value]) => given[name] === undefined && isScalar(value),
   );
-  return add(await dropComputed(put, await dropTransformed(put, added)));
+  const defaults = await dropComputed(put, await dropTransformed(put, added));
+  await refuseFallbacks(table, subject, defaults);
+  return add(defaults);
 }
 
 /** Our tests can vary and compare only these types of value, so we don't store a default of any other type. */

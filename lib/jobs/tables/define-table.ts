@@ -81,23 +81,12 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
    * The schema of a row, including its key attributes. You write rows of the schema's input type, and reads return its
    * output type. Use a `Set` for a DynamoDB set, and a `Uint8Array` for a binary value.
    *
-   * The guide `node_modules/lanekeeper/docs/guides/use-a-table.md` explains each of these warnings with an example:
+   * A write fails with `item-invalid` if it has a field that the schema doesn't list, or if its `add`, `append` or
+   * `when` depends on a default that the row doesn't store.
    *
-   * - **Write only the fields that the schema lists.** The compiler misses an extra field that is nested or hidden by a
-   *   type, and the field is then stored. Don't use `z.strictObject` to catch this. An `update` would still store the
-   *   field, and every read of that row would then fail.
-   * - **Don't rely on a default if a write uses the attribute in `add` or `when`.** DynamoDB sees only what is stored,
-   *   so pass the starting value when you `put` the row. A `put` tries to find and store the defaults by running your
-   *   schema on made-up rows, but it can miss some.
-   * - **Compute an attribute without a fallback.** With `total: row.total ?? sum(row)`, `total` looks like a default,
-   *   so a `put` stores it.
-   * - **To store a computed attribute, such as `ttl` or an index's key, pass it in the `item`,** and list it in the
-   *   schema's input. A `put` doesn't add an attribute that only a transform computes.
-   * - **Keep a decrypted value out of the schema's input,** or a `put` could store the plain text. Add it last under a
-   *   new name and without a fallback, as in `{ ...row, iban: decrypt(row.sealed) }`. Remove it before you `put` the
-   *   row back. Don't return the value or its row from a job's step, because a step's result is saved.
-   * - **If the schema converts old rows, `put` a row in the new format before you `add` to it.** Otherwise the next
-   *   read converts the row again, which can overwrite the amount that you have added.
+   * A `put` doesn't store an attribute that only a transform computes. If a transform decrypts a secret, give the result
+   * a name that the schema's input doesn't allow, and don't return it from a job's step, whose result is saved. See
+   * `node_modules/lanekeeper/docs/guides/use-a-table.md#your-schema-decrypts-a-secret`.
    */
   readonly item: Schema<Stored, Item> &
     // If DynamoDB can't store the row's type, no schema matches, and the compiler's error shows the text below.

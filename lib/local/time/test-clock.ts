@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { runUnwatched } from '../../core/failures/uncatchable.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import { runOutsideTransaction } from '../../jobs/client/open-transaction.ts';
 import type { FaultGate } from '../faults/fault-gate.ts';
@@ -10,8 +11,10 @@ const callingSandbox = new AsyncLocalStorage<FaultGate>();
  * simulated Lambda execution environment or container, and its `gate` holds its state.
  */
 export function runInSandbox<T>(gate: FaultGate, callHandler: () => T): T {
-  // A test can advance the clock inside `postgres.transaction`. The handlers that then start aren't part of it.
-  return runOutsideTransaction(() => callingSandbox.run(gate, callHandler));
+  // A handler inherits the async context of whatever has woken it, such as a transaction that advances the clock, or a
+  // job's step that sends a message. But it is part of neither.
+  const run = () => callingSandbox.run(gate, callHandler);
+  return runOutsideTransaction(() => runUnwatched(run));
 }
 
 export const findCallingSandbox = (): FaultGate | undefined => callingSandbox.getStore();

@@ -17,6 +17,7 @@ import { rowFormat } from '../../core/values/dynamodb-json.ts';
 import { checkValue } from '../../core/values/values.ts';
 import type { KeyOf } from '../../jobs/tables/define-table.ts';
 import { parseItem } from '../../jobs/tables/items.ts';
+import { refuseUnlistedInRow } from '../../jobs/tables/unlisted-writes.ts';
 import type { EventFrom, EventSelection } from './event-source.ts';
 import {
   type BaseDefinition,
@@ -104,8 +105,11 @@ export async function applySnapshot(
     const { name, definedTable } = snapshot;
     checkFields(name, change.fields);
     const row = { ...change.fields, ...change.key };
-    if (definedTable)
-      await parseItem(definedTable, copyArgument(row), () => `the row of projection "${name}"`);
+    if (definedTable) {
+      const subject = `the row of projection "${name}"`;
+      const parsed = await parseItem(definedTable, copyArgument(row), () => subject);
+      await refuseUnlistedInRow(definedTable, subject, { given: row, parsed });
+    }
   }
 
   const { subject: job, incarnation, version } = envelope;

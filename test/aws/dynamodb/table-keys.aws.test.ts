@@ -6,6 +6,7 @@ import type { TableReference } from '../../../lib/core/ports/table.ts';
 import { defineTable } from '../../../lib/index.ts';
 import { createResources } from '../../../lib/tools/dev/emulator/create-resources.ts';
 import { keysContract } from '../../support/contract/keys.contract.ts';
+import { schemaWritesContract } from '../../support/contract/schema-writes.contract.ts';
 import { tablesContract } from '../../support/contract/tables.contract.ts';
 import { uniqueName } from '../support/queues.ts';
 import { endpoint } from '../support/real-aws.ts';
@@ -24,6 +25,7 @@ async function createBackend(tables: readonly TableReference[], prefix = uniqueN
 
 keysContract('DynamoDB', async (tables) => (await createBackend(tables)).store);
 tablesContract('DynamoDB', async (tables) => (await createBackend(tables)).store);
+schemaWritesContract('DynamoDB', async (tables) => (await createBackend(tables)).store);
 
 it("refuses a duplicate in the user's own transaction on a table with other keys", async () => {
   const backend = await createBackend([orders]);

@@ -4,8 +4,9 @@
  */
 
 import type { PGlite } from '@electric-sql/pglite';
-import { hours, minutes, type Observer, seconds } from 'lanekeeper';
+import { declareJob, hours, minutes, type Observer, seconds } from 'lanekeeper';
 import { postgresSchema } from 'lanekeeper/postgres';
+import * as z from 'zod';
 import type { Dump } from '../support/dump.ts';
 import { type Stack, startStack } from '../support/stack.ts';
 import { takeDump } from '../support/take-dump.ts';
@@ -106,10 +107,14 @@ async function finishInvoices({
   const amounts = { paid: 1, retried: 20, cancelled: 300, failed: 4_000, erased: 50_000 };
   for (const [key, cents] of Object.entries(amounts))
     await jobs.submit(invoice, { key, input: { customer: 'ada', cents } });
-  await jobs.submit(invoice, {
-    ...requests.invoiceWithUnlistedFields,
-    startAt: new Date('2026-03-02T03:00Z'),
-  });
+  // Today, only a sender whose schema allows these fields can store them.
+  await jobs.submit(
+    declareJob({ name: 'invoice', input: z.any(), group: (input) => input.customer }),
+    {
+      ...requests.invoiceWithUnlistedFields,
+      startAt: new Date('2026-03-02T03:00Z'),
+    },
+  );
   await jobs.submit(invoice, {
     key: 'withdrawn',
     input: { customer: 'eve', cents: 9 },

@@ -239,13 +239,6 @@ describe('a correct write', () => {
 
 // use-a-table.md recommends a cast for these writes. If one of them compiles without it, update that page.
 describe('a correct write needs a cast', () => {
-  it('if the type of its row has a brand with a string key', () => {
-    const item = car as Car & { readonly __brand: 'car' };
-    // @ts-expect-error the compiler takes the brand for a field
-    done({ writes: [{ put: cars, item }] });
-    done({ writes: [{ put: cars, item } as Write<typeof cars>] });
-  });
-
   it('in a helper that is generic over its table and adds a field', () => {
     type Cars<Row> = Table<'cars', Row, Row, 'id', never, 'write'>;
     void (<Row extends Car>(table: Cars<Row>, key: Pick<Row, 'id'>, set: Partial<Row>) => {

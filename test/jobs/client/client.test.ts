@@ -158,8 +158,8 @@ describe('submitting a job', () => {
 
   it('refuses an input that can’t be converted to JSON', async () => {
     const jobs = createJobs(createTestBackend());
-    const cyclic: { dataset: string; self?: unknown } = { dataset: 'cars' };
-    cyclic.self = cyclic;
+    const cyclic = { dataset: 'cars' };
+    Object.assign(cyclic, { self: cyclic });
 
     const submitted = jobs.submit(exportJob, { key: 'a', input: cyclic });
 

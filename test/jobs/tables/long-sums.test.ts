@@ -29,9 +29,11 @@ async function startWithSum(item: Schema<unknown, unknown>) {
     },
   });
   const local = await startLocal({ jobs: [copy] });
-  const set: object = { note: 'new' };
+  await local.backend.store.commit([
+    { kind: 'put', table: 'totals', key, fields: { note: 'new' }, when: [] },
+  ]);
   for (const dollars of [100, 3 * 1.1])
-    await local.tables.commit([{ update: totals, key, set, add: { dollars } }]);
+    await local.tables.commit([{ update: totals, key, add: { dollars } }]);
   return { ...local, totals, copy };
 }
 

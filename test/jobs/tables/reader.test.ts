@@ -1,14 +1,18 @@
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
-import { defineJob, defineTable, minutes } from '../../../lib/index.ts';
+import { defineJob, defineTable, minutes, type Table } from '../../../lib/index.ts';
 import { createTableReader } from '../../../lib/jobs/tables/reader.ts';
 import { createMemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
+import { schemaWritesContract } from '../../support/contract/schema-writes.contract.ts';
 import { tablesContract } from '../../support/contract/tables.contract.ts';
 import { accounts, ada, setBalance } from './helpers.ts';
 
-tablesContract('memory', async (tables) => createMemoryStore(createTestBackend().stream, tables));
+const openStore = async (tables: readonly Table[]) =>
+  createMemoryStore(createTestBackend().stream, tables);
+tablesContract('memory', openStore);
+schemaWritesContract('memory', openStore);
 
 describe('job.tables', () => {
   it('reads inside and between steps, also while a wait is open', async () => {

@@ -34,14 +34,6 @@ async function update(...[, item, change, stored]: Case) {
 describe('an update of a missing row', () => {
   const addFive = { add: { n: 5 } };
 
-  it('warns that "add" ignores a default, if the schema refuses the new row', async () => {
-    const { error } = await update('', zodRow({ n: z.int(), name: z.string() }), addFive);
-
-    expect(error.message).toMatch(
-      /only late.*create the row.*"add" in an update starts at 0, even if the schema has a default/,
-    );
-  });
-
   it.each<Case>([
     ['a counter of Zod', zodRow({ n: z.int() }), addFive],
     ['a counter of Valibot', valibotRow({ n: valibotInt }), addFive],

@@ -40,7 +40,11 @@ async function failOrder(run: Run) {
     ...common,
     name: 'order',
     uses,
-    run: async (job) => void (await run(job, jobs)),
+    run: async (job) => {
+      const result = await run(job, jobs);
+      // `job.all` returns an object with a method, which can't be an output.
+      return ('results' in Object(result) ? null : result) as null;
+    },
   });
   const { local, source } = startOperator({ jobs: [order, ...uses] });
   await local.jobs.submit(order, request('o-1'));
@@ -83,6 +87,24 @@ describe('a retry of many jobs', () => {
           job.step('refund', () => Promise.reject(permanent('lost', 'no answer'))),
         ),
       'has caught the failure',
+    ],
+    [
+      'has failed in its refund after allowFailures',
+      (job, jobs) =>
+        buyAll(job, jobs, ['a']).then(() =>
+          job.step('refund', () => Promise.reject(new Error('no answer'))),
+        ),
+      'has continued without it',
+    ],
+    [
+      'has submitted other work in job.complete after allowFailures',
+      async (job, jobs) => {
+        await buyAll(job, jobs, ['a']);
+        return job.complete({
+          writes: [{ submit: jobs.basket, ...request('later'), startAt: new Date('2100-01-01') }],
+        });
+      },
+      'has completed with writes',
     ],
     [
       'has caught the failure and succeeded',

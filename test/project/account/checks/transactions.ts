@@ -114,7 +114,7 @@ export const transactions: readonly Assumption[] = [
     claim:
       "When DynamoDB cancels a transaction, it says which condition has failed. This lets lanekeeper report the `row-missing` error when a job updates a row that doesn't exist. The update doesn't create the row",
     source: 'API reference of TransactWriteItems, "CancellationReasons"',
-    code: 'lib/jobs/tables/updates.ts',
+    code: 'lib/jobs/tables/checked-write.ts',
     method: 'Runs a job that adds to a missing row, then saves the row and retries the job',
     async check(context) {
       const { jobs, backend, signal } = context;

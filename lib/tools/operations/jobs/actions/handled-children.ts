@@ -74,8 +74,11 @@ function describeProgress(parent: JobRow, stepKey: string): Text | undefined {
   // A caught error is saved before the next step begins. That step may be a refund that is running, or that has failed.
   if (ownSteps.some(([, { failure }]) => failure !== undefined)) return say`has caught the failure`;
   // A parent can also compensate without a step, in the writes of `job.complete`.
+  if (parent.completedWithWrites) return say`has completed with writes`;
   const hasResult = ownSteps.some(([name]) => toStepKey(name) === stepKey);
   if (parent.status === 'succeeded' && !hasResult) return say`has succeeded without it`;
+  // With `allowFailures`, the next step may be a refund that is running, or that has failed after doing its work.
+  if (parent.status !== 'succeeded' && hasResult) return say`has continued without it`;
   return undefined;
 }
 
