@@ -61,8 +61,8 @@ export function readDump(folder: string): Dump {
   const read = (name: string) => readFileSync(join(folder, name), 'utf8');
   const readLines = (name: string) =>
     read(name)
-      .trimEnd()
       .split('\n')
+      .filter((line) => line !== '')
       .map((line) => JSON.parse(line));
   return {
     ...readLines('world.jsonl')[0],

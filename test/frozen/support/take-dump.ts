@@ -62,6 +62,7 @@ async function dumpSqlRows(database: PGlite): Promise<Dump['sqlRows']> {
   const selects = tables.map(
     ({ name }) => `select '${name}' as table, to_json(each) as row from ${name} as each`,
   );
+  if (selects.length === 0) return [];
   return (await database.query<Dump['sqlRows'][number]>(selects.join(' union all '))).rows;
 }
 
