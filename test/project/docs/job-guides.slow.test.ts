@@ -48,7 +48,7 @@ describe('"Run it locally"', () => {
     const { receipt } = loadExample<{ receipt: Job }>('receipt.ts');
     await using local = await startLocal({ jobs: [receipt] });
 
-    await runJob(local, receipt);
+    await runJob(local, receipt, { cents: order.cents });
 
     const result = await getFile(local.jobs, receipt, 'order-1');
     assert(result);
@@ -137,7 +137,10 @@ describe('"Write result files"', () => {
     await using local = await startLocal({ jobs: [statement] });
     const { download } = loadExample<Download>('download.ts', local);
 
-    await local.jobs.submit(statement, { key: 'customer-7:may', input: order });
+    await local.jobs.submit(statement, {
+      key: 'customer-7:may',
+      input: { customerId: order.customerId },
+    });
     expect(await download('customer-7', 'may')).toEqual({ statusCode: 202 });
     await local.runUntilIdle();
 

@@ -90,38 +90,6 @@ describe('"Delete old jobs"', () => {
   );
 });
 
-describe('"The input has fields that the schema doesn\'t list"', () => {
-  const createRequest = (sentAt: string) => ({
-    key: 'order-1',
-    input: { customerId: 'ada', cents: 1200, sentAt },
-  });
-
-  function startInvoices(...edits: Edit[]) {
-    const { invoice } = loadExample<{ invoice: Job }>('invoice.ts', { edits });
-    startPartner();
-    return { invoice, jobs: startShop([invoice]).local.jobs };
-  }
-
-  it('stores those fields, and compares them when the key is repeated', async () => {
-    const { invoice, jobs } = startInvoices();
-
-    await jobs.submit(invoice, createRequest('09:00'));
-
-    expect(await jobs.readInput(invoice, 'order-1')).toMatchObject({ sentAt: '09:00' });
-    await expect(jobs.submit(invoice, createRequest('09:05'))).rejects.toMatchObject({
-      code: 'job-key-conflict',
-    });
-  });
-
-  it('refuses those fields with z.strictObject', async () => {
-    const { invoice, jobs } = startInvoices(['z.object', 'z.strictObject']);
-
-    await expect(jobs.submit(invoice, createRequest('09:00'))).rejects.toMatchObject({
-      code: 'input-invalid',
-    });
-  });
-});
-
 describe('a second billing run', () => {
   const withKeys: Edit = ['({ input })', "({ input, key: '2026-01/' + input.customerId })"];
   const withSubmit: Edit = [

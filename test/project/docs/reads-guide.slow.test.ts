@@ -222,7 +222,7 @@ describe('the condition for a default that was never stored', () => {
       { check: wallets, key: ada, when: { paidOut: { eq: 0 } } },
     ]);
 
-    await expect(commit).rejects.toMatchObject({ code: 'condition-failed' });
+    await expect(commit).rejects.toMatchObject({ code: 'item-invalid' });
   });
 
   it("doesn't bring back a deleted wallet", async () => {

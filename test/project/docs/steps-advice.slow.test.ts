@@ -6,7 +6,12 @@ import { order, type Shop, startPartner, startShop } from './repairs.ts';
 
 const answer = (id: string) => Response.json({ id });
 
-async function run({ local }: Shop, job: Job, input: unknown = order, key = 'order-1') {
+async function run(
+  { local }: Shop,
+  job: Job,
+  input: unknown = { customerId: order.customerId },
+  key = 'order-1',
+) {
   await local.jobs.submit(job, { key, input });
   await local.clock.advance(hours(1));
   return local.jobs.get(job, key);

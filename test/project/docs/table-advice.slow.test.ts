@@ -191,54 +191,6 @@ it("a query returns a year's last three months, newest first", async () => {
   expect(rows).toMatchObject([{ month: '2026-04' }, { month: '2026-03' }, { month: '2026-02' }]);
 });
 
-describe('a field that the schema does not list', () => {
-  const Vehicle = Key.extend({ plate: z.string() });
-  type Vehicle = z.input<typeof Vehicle>;
-  const vehicles = defineTable({ name: 'vehicles', item: Vehicle, partitionKey: 'id' });
-  const body = { ...key, plate: 'B-1', deviceToken: 'secret' };
-  const narrowed: Vehicle = body;
-
-  it("is stored if the value's type was narrowed first", async () => {
-    await using local = await startWith(vehicles);
-
-    await local.tables.commit([{ put: vehicles, item: narrowed }]);
-
-    expect(local.row('vehicles', key)).toEqual(body);
-  });
-
-  it('is stored by a generic helper', async () => {
-    await using local = await startWith(vehicles);
-    const save = <Row extends Vehicle>(item: Row) => local.tables.commit([{ put: vehicles, item }]);
-
-    await save(body);
-
-    expect(local.row('vehicles', key)).toEqual(body);
-  });
-
-  it('is stored if it is nested', async () => {
-    const item = Key.extend({ vehicle: Vehicle });
-    const owners = defineTable({ name: 'owners', item, partitionKey: 'id' });
-    await using local = await startWith(owners);
-
-    await local.tables.commit([{ put: owners, item: { ...key, vehicle: body } }]);
-
-    expect(local.row('owners', key)).toEqual({ ...key, vehicle: body });
-  });
-
-  it('makes a row unreadable if an update stores it despite a strict schema', async () => {
-    const item = z.strictObject(Vehicle.shape);
-    const strict = defineTable({ name: 'strict', item, partitionKey: 'id' });
-    await using local = await startWith(strict);
-    await local.tables.commit([{ put: strict, item: { ...key, plate: 'A-1' } }]);
-    const { id, ...changes } = narrowed;
-
-    await local.tables.commit([{ update: strict, key: { id }, set: changes }]);
-
-    expect(local.row('strict', key)).toEqual(body);
-    await expect(local.tables.get(strict, key)).rejects.toMatchObject({ code: 'item-invalid' });
-  });
-});
-
 it("a computed ttl that the schema's input lists is stored only if the item has it", async () => {
   const item = Key.extend({ ttl: z.int().optional() }).transform((row) => ({ ...row, ttl: 4e9 }));
   const rentals = defineTable({ name: 'rentals', item, partitionKey: 'id' });
@@ -269,14 +221,6 @@ it.each<[string, Edit[], object]>([
     ],
     { iban: 'DE89' },
   ],
-  [
-    'against the advice: a fallback with ?? reveals it',
-    [
-      ['sealed: z.string()', '$&, iban: z.string().optional()'],
-      ['iban: decrypt', 'iban: row.iban ?? decrypt'],
-    ],
-    { iban: 'DE89' },
-  ],
 ])('%s', async (_, edits, revealed) => {
   type Example = { payees: Table; rename(payee: unknown, name: string): object };
   const { payees, rename } = loadExample<Example>('payees.ts', {
@@ -292,10 +236,7 @@ it.each<[string, Edit[], object]>([
   expect(local.row('payees', key)).toEqual({ ...item, name: 'Ada King', ...revealed });
 });
 
-it.each([
-  ['an old row keeps what is added after a put in the new format', true, 150],
-  ['against the advice: a migration overwrites what is added to an old row', false, 100],
-])('%s', async (_, putsFirst, cents) => {
+it('an old row takes an add after a put in the new format', async () => {
   const item = Key.extend({ euros: z.int().optional(), cents: z.int().optional() }).transform(
     ({ euros, ...row }) => (euros === undefined ? row : { ...row, cents: euros * 100 }),
   );
@@ -303,10 +244,12 @@ it.each([
   await using local = await startWith(wallets);
   await local.tables.commit([{ put: wallets, item: { ...key, euros: 1 } }]);
 
-  if (putsFirst) await local.tables.commit([{ put: wallets, item: { ...key, cents: 100 } }]);
-  await local.tables.commit([{ update: wallets, key, add: { cents: 50 } }]);
+  const add = () => local.tables.commit([{ update: wallets, key, add: { cents: 50 } }]);
+  await expect(add()).rejects.toMatchObject({ code: 'item-invalid' });
+  await local.tables.commit([{ put: wallets, item: { ...key, cents: 100 } }]);
+  await add();
 
-  expect(await local.tables.get(wallets, key)).toEqual({ ...key, cents });
+  expect(await local.tables.get(wallets, key)).toEqual({ ...key, cents: 150 });
 });
 
 describe('a decrypted value', () => {
