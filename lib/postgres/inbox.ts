@@ -42,7 +42,7 @@ export class Inbox<Tx> {
   readonly #database: Database<Tx>;
   readonly #transactions: Transactions<Tx>;
   /** Maps each name that was passed to `handleOnce` to the queue or consumer that used it first. */
-  readonly #claims = new Map<string, { readonly owner: string; readonly once: OnceHandler }>();
+  readonly #claims = new Map<string, { readonly user: Permissions; readonly once: OnceHandler }>();
   /**
    * Each `runOnce` call gets an id, which is in this set while the call works in its transaction. That prevents a bug:
    * 1. Call A fails, and its rollback times out. The ORM returns the connection to the pool with A's transaction open.
@@ -66,14 +66,15 @@ export class Inbox<Tx> {
    * config finds this earlier, unless a `handleOnce` is wrapped in another function. Here we can only notice it if both
    * handlers run in one process, as they do in a test or under `lanekeeper dev`.
    */
-  claimName(once: OnceHandler, { owner, mayWrapOnce }: Permissions): void {
+  claimName(once: OnceHandler, user: Permissions): void {
     const key = this.#database.host.keyPrefix + once.name;
-    const first = this.#claims.get(key) ?? { owner, once };
+    const first = this.#claims.get(key) ?? { user, once };
     this.#claims.set(key, first);
     // A single owner can have several results with one name, because a handler may call `handleOnce` for each message.
     // Consumers get the same events, so even one shared result is a mistake if a wrapper gives it different work.
-    if (first.owner !== owner && (first.once !== once || mayWrapOnce))
-      throw settingFailure(describeSharedOnceName(first.owner, owner, once.name));
+    const mayDiffer = first.once !== once || first.user.mayWrapOnce || user.mayWrapOnce;
+    if (first.user.owner !== user.owner && mayDiffer)
+      throw settingFailure(describeSharedOnceName(first.user.owner, user.owner, once.name));
   }
 
   /**

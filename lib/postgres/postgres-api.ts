@@ -258,7 +258,7 @@ type ContextUsesPostgres<Context> =
       ? UsesPostgres<never>
       : unknown;
 
-/** The `jobs` client of a context that has one, without the methods that `postgres.submit` replaces in a transaction. */
+/** The context's `jobs` client, if any, without the methods that `postgres.submit` replaces in a transaction. */
 type JobsIn<Context> = Context extends { readonly jobs: infer Jobs }
   ? { readonly jobs: Omit<Jobs, 'submit' | 'submitMany'> }
   : unknown;

@@ -55,6 +55,7 @@ describe("a refusal of the job's own code", () => {
     ['a client outside a step', 'input-invalid', submitShip],
     ['a step that wraps the error', 'input-invalid', (job) => job.step('ship', () => submitShip().then(() => {}, () => Promise.reject(permanent('no-ship', 'no'))))],
     ['a catch inside a step', 'input-invalid', (job) => job.step('ship', () => submitShip().then(() => {}, refund))],
+    ['a call that a step forgets to await', 'notification-invalid', (job) => job.step('notify', () => void job.jobs.notify(ship, 'a', { name: 'packed', id: '1', data: withCard() }))],
     ['the child of job.call', 'child-failed', (job) => job.call('credit', creditCard, { input: null })],
     ['a child that may fail', 'child-failed', (job) => job.all('credit', creditCard, [{ input: null }], { allowFailures: true })],
   ])('fails the job instead of reaching its catch, for %s', async (_, code, work) => {

@@ -36,6 +36,7 @@ export function isUncatchable({ facts }: { readonly facts?: FailureFacts }): boo
 /**
  * Wraps a call that a job's code may make, such as `jobs.submit`. In a job, an uncatchable failure leaves the call
  * pending forever, because the code's `catch` could otherwise call a payment provider before the attempt has ended.
+ * The price is that a `finally` doesn't run either. What it would release is held until the process is replaced.
  */
 export function withholdFromJob<Result>(call: Promise<Result>): Promise<Result> {
   const watcher = getWatchers().getStore();
@@ -63,13 +64,16 @@ export async function rethrowUncatchable<Result>(work: () => Result): Promise<Aw
   const outer = getWatchers().getStore();
   const failures: Failure[] = [];
   const abandoned = Promise.withResolvers<never>();
+  let hasEnded = false;
   const watcher: Watcher = {
     isInJob: outer?.isInJob ?? false,
-    record: (failure) => failures.push(failure),
+    // A call that the function hasn't awaited can fail after the function has ended.
+    record: (failure) => (hasEnded ? outer?.record(failure) : failures.push(failure)),
     abandon: abandoned.reject,
   };
   const running = getWatchers().run(watcher, async () => await work());
   return await Promise.race([running, abandoned.promise]).finally(() => {
+    hasEnded = true;
     const [failure] = failures;
     if (failure === undefined) return;
     outer?.record(failure);

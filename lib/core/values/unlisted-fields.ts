@@ -89,7 +89,7 @@ function search(walk: Walk, schema: AnySchema, value: unknown): FieldPath | unde
   return undefined;
 }
 
-/** ArkType passes unlisted fields on by default, so watching it would show nothing. But it tells us which members match. */
+/** ArkType passes unlisted fields on, so watching it would show nothing. But it tells us which members match. */
 function searchMembers(
   walk: Walk,
   members: readonly AnySchema[],

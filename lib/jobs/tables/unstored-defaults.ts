@@ -49,9 +49,8 @@ export async function guardDefaults(
   const names = new Set([...Object.keys(changes), ...comparisons.map(({ field }) => field)]);
   const when: StoreCondition[] = [];
   const values: Record<string, Row[string]> = {};
-  for (const { name: field, value } of await findDefaults({ store, table, subject, write }, [
-    ...names,
-  ])) {
+  const defaults = await findDefaults({ store, table, subject, write }, [...names]);
+  for (const { name: field, value } of defaults) {
     const row = { [field]: value };
     const differing = comparisons.filter(
       (each) => evaluateCondition(each, row) !== evaluateCondition(each, {}),
@@ -146,8 +145,13 @@ async function findDefaults(
     else if (value !== undefined) declared.push({ name, value: value as Row[string] });
   }
   const read = needsRow ? await readDefaults(tableWrite, names) : [];
-  // A transform may rename an attribute, so that a read shows no value under its stored name.
-  return [...read, ...declared.filter(({ name }) => !read.some((each) => each.name === name))];
+  // A transform may rename an attribute or change its type, so a read can hide a starting value that is declared.
+  const preferred = [
+    ...declared.filter(({ value }) => isStartingValue(value)),
+    ...read,
+    ...declared,
+  ];
+  return names.flatMap((name) => preferred.find((each) => each.name === name) ?? []);
 }
 
 /** Prefers the default as the user wrote it, because a transform may turn stored cents into dollars. */
@@ -169,13 +173,14 @@ async function readDefaults(
   const stored = await store.read(table.name, write.key);
   const changes = listChanges(write);
   // If there is no row, we ask about the row that the update would create.
-  const row: Fields = stored ?? { ...toFields(toFields(write)['set']), ...changes, ...write.key };
-  const applies = write.when.every((condition) => evaluateCondition(condition, stored));
-  const sums = Object.keys(changes).filter((name) => applies && isNumeric(changes[name]));
-  for (const name of sums) await refuseIgnoredSum(table, subject, row, name);
+  const set = write.kind === 'update' ? write.set : undefined;
+  const row: Fields = stored ?? { ...set, ...changes, ...write.key };
   const missing = names.filter((name) =>
     stored ? stored[name] === undefined : Object.hasOwn(changes, name),
   );
+  const applies = write.when.every((condition) => evaluateCondition(condition, stored));
+  for (const name of missing.filter((each) => applies && isNumeric(changes[each])))
+    await refuseIgnoredSum(table, subject, { ...row, ...set }, name);
   const defaults: Default[] = [];
   for (const name of missing) {
     const value = await readAttribute(table, row, name, undefined);
@@ -184,7 +189,7 @@ async function readDefaults(
   return defaults;
 }
 
-/** Refuses an `add` to a number that the schema overwrites in each read, as it does when it converts an old row. */
+/** Refuses an `add` to a missing number that the schema overwrites in each read, as when it converts an old row. */
 async function refuseIgnoredSum(
   table: Table,
   subject: string,

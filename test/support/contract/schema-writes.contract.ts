@@ -102,13 +102,14 @@ export function schemaWritesContract(
       ['an add in a union', Wallet.or(Member), ada, buy, credits],
       ['an add in an intersection', Member.and(z.object({ id })), ada, buy, credits],
       ['an add to a renamed number', Member.transform(({ credits }) => ({ left: credits })), ada, buy, credits],
+      ['an add to a formatted number', Member.transform((row) => ({ ...row, credits: `${row.credits}` })), ada, buy, credits],
       ['an add to a catch', z.object({ id, credits: z.int().catch(3) }), {}, buy, credits],
       ['an append', z.object({ id, roles: z.array(id).default(['reader']) }), {}, { append: { roles: ['editor'] } }, '"roles"'],
       ['a comparison', Member, ada, { set: ada, when: { credits: { gte: 1 } } }, credits],
       ['the comparison of a put', Member, ada, { item: ada, when: { credits: { eq: 3 } } }, credits],
       ['"ne"', Locked, ada, { set: { name: 'Bob' }, when: { state: { ne: 'locked' } } }, '"state"'],
       ['an add to a converted number', OldWallet, { euros: 1 }, { add: { cents: 5 } }, '"cents"'],
-      ['an add to an overwritten number', Wallet.transform((row) => ({ ...row, cents: 7 })), { cents: 1 }, { add: { cents: 5 } }, 'overwrites'],
+      ['an add to an overwritten number', Wallet.transform((row) => ({ ...row, cents: 0 })), {}, { add: { cents: 5 } }, 'overwrites'],
       ['an add to a converted 0', OldWallet, { euros: 0 }, { add: { cents: 5 } }, '"cents"'],
     ])('refuse %s that would miss an unstored default', expectRefusal);
 
@@ -183,6 +184,14 @@ export function schemaWritesContract(
       ['Valibot', v.pipe(v.object({ id: v.string(), sealed: v.string(), iban: v.optional(v.string()) }), v.transform((row) => decrypt(row))), undefined, payee, iban],
       ['ArkType', type({ id: 'string', sealed: 'string', 'iban?': 'string' }).pipe(decrypt), undefined, payee, iban],
     ])("refuse a put that would store a transform's fallback, with %s", expectRefusal);
+
+    it('add to a stored number that the schema hides for now', async () => {
+      const item = Wallet.transform((row) => ({ ...row, cents: 0 }));
+
+      expect(await write(item, { cents: 1 }, { add: { cents: 5 } })).toMatchObject({
+        row: { cents: 6 },
+      });
+    });
 
     it('store a generated default that can be 0, beside a transform', async () => {
       let shards = 0;
