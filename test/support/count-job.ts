@@ -22,7 +22,7 @@ export type AttemptSettings = Pick<
 export const countJob = (run: CountRun<Usable>, { uses = [], ...settings }: AttemptSettings = {}) =>
   defineJob({
     name: 'count',
-    input: v.object({ n: v.number() }),
+    input: v.object({ n: v.number(), text: v.optional(v.string()) }),
     uses: [own, ...uses],
     ...settings,
     run,

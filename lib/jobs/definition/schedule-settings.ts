@@ -64,17 +64,10 @@ interface ScheduleFields<In> {
 }
 
 /** A schedule whose runs all get the same input. */
-interface ConstantInput<In> {
-  /** The input of each run. */
-  readonly input: In;
-}
+type ConstantInput<In> = Readonly<Record<'input', In>>;
 
 // The compiler shows this name if `overlap` is missing. It does so only while this is the union's last member, and
 // is generic like the first.
 /** A schedule that may compute its input, and must therefore choose its `overlap`. */
-interface ComputedInputNeedsOverlap<In> {
-  /** The input of each run, or a function that computes it. */
-  readonly input: ScheduleFields<In>['input'];
-  /** What happens if the previous run hasn't finished. */
-  readonly overlap: 'skip' | 'queue';
-}
+interface ComputedInputNeedsOverlap<In>
+  extends Required<Pick<ScheduleFields<In>, 'input' | 'overlap'>> {}

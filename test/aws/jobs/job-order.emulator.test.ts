@@ -38,20 +38,21 @@ describe('the jobs of a group on AWS', () => {
   it('can be submitted by a hundred callers at once, although transactions conflict', async () => {
     await using proxy = await startProxy();
     proxy.lockRows();
-    const jobs = createJobs(resources.connectVia(proxy.url, { observe() {} }));
+    const backend = resources.connectVia(proxy.url, { observe() {} });
     const keys = Array.from({ length: 100 }, (_, n) => `many-${n}`);
 
     // The first transaction stays open until another one has run into it.
     const holding = proxy.hold('TransactWriteItems', 'commit');
+    // Each caller has its own client, because one client would send these submissions one after the other.
     const submitting = Promise.all(
-      keys.map((key) => jobs.submit(orderedJob, { key, input: 'busy' })),
+      keys.map((key) => createJobs(backend).submit(orderedJob, { key, input: 'busy' })),
     );
     const hold = await holding;
     await vi.waitUntil(() => proxy.countConflicts() > 0, { timeout: 60_000 });
     await hold.release();
 
     expect((await submitting).map(({ created }) => created)).toEqual(keys.map(() => true));
-    const views = await jobs.list(orderedJob, { group: 'busy' }).toArray();
+    const views = await createJobs(backend).list(orderedJob, { group: 'busy' }).toArray();
     expect(views.map(({ status }) => status).toSorted()).toEqual([
       'queued',
       ...Array(99).fill('waiting'),

@@ -56,6 +56,9 @@ describe('access to a whole table or prefix that functions share', () => {
   const reasons = {
     'Cleanup ResultsBucket/inputs/*': 'It cleans up after all jobs.',
     'Cleanup ResultsBucket/results/*': 'It cleans up after all jobs.',
+    'Cleanup TablesMessages/history#*': 'It deletes the late error messages of any erased job.',
+    'Relay TablesMessages/history#*': 'It deletes the error messages of any erased job.',
+    'Timer TablesMessages/history#*': 'It does the work that the relay has missed.',
   };
 
   it('is granted only for a reason', () => {

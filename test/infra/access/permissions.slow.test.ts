@@ -70,7 +70,7 @@ describe('IAM permissions', () => {
       ],
     ],
     [
-      'the relay to the stream, the jobs and the targets',
+      'the relay to the stream, the jobs, their error messages and the targets',
       'RelayFunctionRole',
       [
         ...['DescribeStream', 'GetRecords', 'GetShardIterator'].map(
@@ -78,6 +78,7 @@ describe('IAM permissions', () => {
         ),
         'dynamodb:ListStreams on *',
         ...jobs,
+        ...table('Messages', 'DeleteItem', 'Query'),
         ...logs('Relay'),
         ...sendToAll,
       ],
@@ -103,6 +104,7 @@ describe('IAM permissions', () => {
       [
         ...table('Jobs', 'DeleteItem', 'GetItem', 'Query', 'UpdateItem'),
         'dynamodb:Query on TablesJobs/index/due',
+        ...table('Messages', 'DeleteItem', 'Query'),
         ...logs('Cleanup'),
         ...objects('inputs', 'DeleteObject'),
         ...objects('results', 'DeleteObject'),

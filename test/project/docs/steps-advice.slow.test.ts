@@ -6,12 +6,9 @@ import { order, type Shop, startPartner, startShop } from './repairs.ts';
 
 const answer = (id: string) => Response.json({ id });
 
-async function run(
-  { local }: Shop,
-  job: Job,
-  input: unknown = { customerId: order.customerId },
-  key = 'order-1',
-) {
+const customer = { customerId: order.customerId };
+
+async function run({ local }: Shop, job: Job, input: unknown = order, key = 'order-1') {
   await local.jobs.submit(job, { key, input });
   await local.clock.advance(hours(1));
   return local.jobs.get(job, key);
@@ -43,7 +40,9 @@ describe('"Steps"', () => {
     const { voucher } = loadExample<{ voucher: Job }>('voucher.ts', { edits, packages });
     const requests = fakeServer(answer('voucher'), 503, answer('mail'));
 
-    expect(await run(startShop([voucher]), voucher)).toMatchObject({ status: 'succeeded' });
+    expect(await run(startShop([voucher]), voucher, customer)).toMatchObject({
+      status: 'succeeded',
+    });
     const codes = requests.map(({ body }) => JSON.parse(String(body)).code);
     expect(codes).toEqual(['3f2a', '3f2a', mailed]);
   });
@@ -72,7 +71,7 @@ describe('"Steps"', () => {
     const { trip } = loadExample<{ trip: Job }>('trip.ts');
     const requests = fakeServer(503, answer('hotel-1'), answer('flight-1'));
 
-    const job = await run(startShop([trip]), trip);
+    const job = await run(startShop([trip]), trip, customer);
 
     expect(job).toMatchObject({ output: { flightId: 'flight-1', hotelId: 'hotel-1' } });
     expect(requests.map(({ id }) => id)).toEqual(['flights', 'hotels', 'flights']);
@@ -103,7 +102,7 @@ describe('"Steps"', () => {
     });
     const shop: Shop = startShop([trip]);
 
-    await run(shop, trip);
+    await run(shop, trip, {});
 
     expect(calls).toEqual(expected);
   });

@@ -132,6 +132,7 @@ function defineTask<Name extends string>(name: Name, options: TaskOptions): Task
       behaviour: v.picklist([...behaviours, ...rareBehaviours]),
       group: v.string(),
       hasSeveralFiles: v.optional(v.boolean()),
+      padding: v.optional(v.string()),
     }),
     uses,
     notifications,
