@@ -15,7 +15,8 @@ import {
   getFieldSchema,
   type SchemaShape,
 } from './schema-shape.ts';
-import { type FieldPath, isContainer } from './unread-fields.ts';
+import type { FieldPath } from './unread-fields.ts';
+import { isContainer } from './values.ts';
 
 /** A value that was chosen for a missing field. */
 export interface GeneratedValue {

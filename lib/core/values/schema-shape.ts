@@ -97,7 +97,8 @@ function describeZod(internals: Fields): SchemaShape {
 }
 
 function describeZodPipe(first: unknown, second: unknown): SchemaShape {
-  // `z.preprocess` pipes a bare transform into its schema, and `z.unknown().pipe(…)` leaves the fields to its second half.
+  // `z.preprocess` pipes a bare transform into its schema, and `z.unknown().pipe(…)` leaves the fields to its second
+  // half.
   const isUnchecked = ['transform', 'unknown', 'any'].includes(String(getZodType(first)));
   return isUnchecked && getZodType(second) !== 'transform'
     ? describeWrapper(second, 'before')

@@ -16,8 +16,8 @@ import {
   getFieldSchema,
   type SchemaShape,
 } from './schema-shape.ts';
-import { type FieldPath, findUnreadField, isContainer } from './unread-fields.ts';
-import { formatPath } from './values.ts';
+import { type FieldPath, findUnreadField } from './unread-fields.ts';
+import { formatPath, isContainer } from './values.ts';
 
 /** A value that its schema has accepted. */
 export interface ParsedValue {

@@ -7,7 +7,7 @@
 import { type Fields, toFields } from './fields.ts';
 import { runSchema } from './schema.ts';
 import type { AnySchema } from './schema-shape.ts';
-import { isPlainData } from './values.ts';
+import { isContainer } from './values.ts';
 
 /** The names that lead to a field, such as `['items', 0, 'note']`. */
 export type FieldPath = readonly (string | number)[];
@@ -105,6 +105,3 @@ function readAll(value: unknown, visited: Set<unknown>): void {
   for (const child of isCollection ? value.values() : Object.values(toFields(value)))
     readAll(child, visited);
 }
-
-export const isContainer = (value: unknown): value is Fields =>
-  typeof value === 'object' && value !== null && isPlainData(value);

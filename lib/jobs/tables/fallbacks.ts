@@ -8,9 +8,9 @@ import { fatal } from '../../core/failures/failure.ts';
 import { makeUncatchable } from '../../core/failures/uncatchable.ts';
 import { isGenerator } from '../../core/values/is-generator.ts';
 import { runSchema } from '../../core/values/schema.ts';
-import { type AnySchema, describeSchema, getFieldSchema } from '../../core/values/schema-shape.ts';
+import { type AnySchema, describeSchema } from '../../core/values/schema-shape.ts';
 import type { Table } from './define-table.ts';
-import { describeRows } from './row-schema.ts';
+import { describeRows, listAttributeSchemas } from './row-schema.ts';
 
 /**
  * @param defaults - the names and values of the attributes that the `put` is about to add to its item
@@ -24,7 +24,7 @@ export async function refuseFallbacks(
   const rows = defaults.length > 0 ? describeRows(table.item) : undefined;
   if (!rows?.isTransformed) return;
   for (const [name, value] of defaults) {
-    const fields = rows.objects.flatMap((object) => getFieldSchema(object, name) ?? []);
+    const fields = listAttributeSchemas(rows, name);
     const verdicts = await Promise.all(fields.map((field) => couldProduce(field, value)));
     if (verdicts.includes(true)) continue;
     const message = `the item of ${subject} has no "${name}", and a transform in the schema of table "${table.name}" fills it in, so the put would store that value. If the value is a secret, let the transform always overwrite the attribute, which also hides what existing rows store. Otherwise pass the value in the item, or give the field a default of its own`;

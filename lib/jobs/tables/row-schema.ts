@@ -4,6 +4,7 @@ import {
   type AnySchema,
   anything,
   describeSchema,
+  getFieldSchema,
   type ObjectShape,
 } from '../../core/values/schema-shape.ts';
 
@@ -28,6 +29,11 @@ export function describeRows(schema: AnySchema): RowSchema | undefined {
   if (inner === undefined || shape.transforms === undefined) return inner;
   const isPreprocessed = inner.isPreprocessed || shape.transforms === 'before';
   return { ...inner, isPreprocessed, isTransformed: true };
+}
+
+/** Returns the attribute's schema in each kind of row that lists it. */
+export function listAttributeSchemas({ objects }: RowSchema, name: string): readonly AnySchema[] {
+  return objects.flatMap((object) => getFieldSchema(object, name) ?? []);
 }
 
 function combine(

@@ -15,7 +15,7 @@
  */
 
 import { toFields } from '../../core/values/fields.ts';
-import { isPlainData } from '../../core/values/values.ts';
+import { isContainer } from '../../core/values/values.ts';
 import type { Table } from './define-table.ts';
 import { parseStoredRow } from './items.ts';
 
@@ -52,7 +52,7 @@ export async function findErasedAttribute(
 
 /** Lists the attributes, at any depth, that are in `before` but not in `after`. */
 export function listMissing(before: unknown, after: unknown): readonly Path[] {
-  if (!isMapOrList(before) || typeof after !== 'object' || after === null) return [];
+  if (!isContainer(before) || typeof after !== 'object' || after === null) return [];
   return Object.entries(before).flatMap(([name, value]) => {
     const listInside = (kept: unknown) => listMissing(value, kept).map((path) => [name, ...path]);
     if (name in after) return listInside(toFields(after)[name]);
@@ -73,6 +73,3 @@ function copyWithSymbol(value: unknown, [name, ...rest]: Path): unknown {
   const copy = Array.isArray(value) ? [...value] : { ...toFields(value) };
   return Object.assign(copy, { [name]: copyWithSymbol(toFields(value)[name], rest) });
 }
-
-export const isMapOrList = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && isPlainData(value);

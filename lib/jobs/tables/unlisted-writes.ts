@@ -3,7 +3,7 @@
 import { copyArgument } from '../../core/values/copy-argument.ts';
 import { type Fields, toFields } from '../../core/values/fields.ts';
 import { runSchema } from '../../core/values/schema.ts';
-import { type AnySchema, getFieldSchema } from '../../core/values/schema-shape.ts';
+import type { AnySchema } from '../../core/values/schema-shape.ts';
 import {
   findUnlistedField,
   type ParsedValue,
@@ -13,7 +13,7 @@ import {
 } from '../../core/values/unlisted-fields.ts';
 import type { FieldPath } from '../../core/values/unread-fields.ts';
 import type { Table } from './define-table.ts';
-import { describeRows } from './row-schema.ts';
+import { describeRows, listAttributeSchemas } from './row-schema.ts';
 
 /** Checks a whole row. @throws Failure `item-invalid` */
 export async function refuseUnlistedInRow(
@@ -23,11 +23,12 @@ export async function refuseUnlistedInRow(
 ): Promise<void> {
   const origin = describeOrigin(table, subject, 'item');
   await refuseUnlistedField(table.item, row, origin);
-  // In a union or an intersection, that check misses an attribute that a transform also computes, such as a decrypted secret.
+  // In a union or an intersection, `refuseUnlistedField` misses an attribute that a transform also computes, such as a
+  // decrypted secret.
   const rows = describeRows(table.item);
   if (rows === undefined || rows.isPreprocessed) return;
   for (const [name, value] of Object.entries(toFields(row.given)))
-    if (value !== undefined && !rows.objects.some((object) => getFieldSchema(object, name)))
+    if (value !== undefined && listAttributeSchemas(rows, name).length === 0)
       throw unlistedFailure([name], origin);
 }
 
@@ -54,7 +55,7 @@ export async function refuseUnlistedInPart(
     return;
   }
   for (const attribute of attributes) {
-    const schemas = rows.objects.flatMap((object) => getFieldSchema(object, attribute) ?? []);
+    const schemas = listAttributeSchemas(rows, attribute);
     const path = await findInAttribute(schemas, part[attribute]);
     if (path !== undefined) throw unlistedFailure([attribute, ...path], origin);
   }

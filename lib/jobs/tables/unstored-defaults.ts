@@ -19,12 +19,11 @@ import { runSchema } from '../../core/values/schema.ts';
 import {
   type AnySchema,
   describeSchema,
-  getFieldSchema,
   type SchemaShape,
 } from '../../core/values/schema-shape.ts';
 import type { Table } from './define-table.ts';
 import { parseStoredRow } from './items.ts';
-import { describeRows } from './row-schema.ts';
+import { describeRows, listAttributeSchemas } from './row-schema.ts';
 
 /** The defaults that a write would miss in a row that doesn't store them. */
 export interface NeededDefaults {
@@ -138,7 +137,7 @@ async function findDefaults(
   const declared: Default[] = [];
   let needsRow = rows === undefined || rows.isTransformed;
   for (const name of names) {
-    const fields = rows?.objects.flatMap((object) => getFieldSchema(object, name) ?? []) ?? [];
+    const fields = rows ? listAttributeSchemas(rows, name) : [];
     const [value, ...others] = new Set(await Promise.all(fields.map(findFieldDefault)));
     // If the members of a union disagree about the default, only the row can tell us which of them applies.
     if (others.length > 0) needsRow = true;
