@@ -73,6 +73,7 @@ export const sampleEvents: {
     reason: 'AccessDenied',
   },
   'job-submitted': { ...job, kind: 'job-submitted' },
+  'call-refused': { at: testTime(7), kind: 'call-refused', failure },
   'job-claimed': { ...job, kind: 'job-claimed' },
   'attempt-failed': { ...job, kind: 'attempt-failed', failure, failingFor: seconds(30) },
   'step-saved': { ...job, kind: 'step-saved', step: 'charge' },

@@ -32,6 +32,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'job-message-invalid': { level: 'error', unit: 'Count', dimension: 'queue' },
   'job-message-deferred': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'job-submitted': { level: 'debug', unit: 'Count', dimension: 'job' },
+  'call-refused': { level: 'error', unit: 'Count' },
   'early-send-failed': { level: 'warn', unit: 'Count', dimension: 'target' },
   'job-claimed': { level: 'debug', unit: 'Count', dimension: 'job' },
   'attempt-failed': { level: 'warn', unit: 'Count', dimension: 'job' },

@@ -107,6 +107,11 @@ export interface TelemetryEvents {
   /** A job was submitted. */
   'job-submitted': JobFields;
   /**
+   * A call such as `jobs.submit` was refused because of a mistake in your code. This is reported even if your
+   * code catches the error.
+   */
+  'call-refused': { failure: Failure };
+  /**
    * To save time, the code that submits or runs a job tries to send the job's message or event itself. That has failed,
    * so it leaves the sending to the built-in relay function for up to a minute. `reason` says what went wrong.
    */

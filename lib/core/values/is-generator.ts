@@ -5,7 +5,7 @@ import type { DefaultShape } from './schema-shape.ts';
 /** Enough to miss the toss of a coin only once in two billion times. */
 const sampleCount = 32;
 
-/** Matches a date such as 2027-01-05 or 20270105, and a count of seconds or milliseconds since 1970, from 2026 on. */
+/** Matches a recent or future time: a date such as 2027-01-05 or 20270105, or seconds or milliseconds since 1970. */
 const timePattern =
   /(?<![\da-z])(?:20(?:2[6-9]|[3-9]\d)(?:-[01]\d|[01]\d[0-3]\d)|(?:1[7-9]|2\d)\d{8}(?:\d{3})?)(?![\da-z])/i;
 
