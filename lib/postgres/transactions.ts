@@ -12,6 +12,7 @@
  * 3. When that code calls `postgres.send`, `call` runs the SQL, and `track` watches the resulting promise for errors.
  */
 
+import { rethrowUncatchable } from '../core/failures/uncatchable.ts';
 import { CallTracker } from '../core/invocation/call-tracker.ts';
 import { toFields } from '../core/values/fields.ts';
 import { runInTransaction } from '../jobs/client/open-transaction.ts';
@@ -53,10 +54,13 @@ export class Transactions<Tx> {
     const calls = new CallTracker();
     this.#open.set(tx, calls);
     try {
-      const result = await runInTransaction(code);
-      await calls.waitForAll();
-      calls.throwDroppedError();
-      return result;
+      // Even if the code catches the refusal of a call, we throw it, so that the SQL can't commit without that call.
+      return await rethrowUncatchable(async () => {
+        const result = await runInTransaction(code);
+        await calls.waitForAll();
+        calls.throwDroppedError();
+        return result;
+      });
     } finally {
       // Wait for the calls after an error too. Otherwise a message could be sent although its transaction has failed:
       // 1. The code calls `send`, and throws while the message's body is still being validated.

@@ -7,19 +7,16 @@
  */
 
 import { unavailable } from '../../core/failures/failure.ts';
-import { makeUncatchable, rethrowUncatchable } from '../../core/failures/uncatchable.ts';
+import { makeUncatchable } from '../../core/failures/uncatchable.ts';
 import { getSharedStorage } from '../../core/shared-storage.ts';
 
 const getStorage = () => getSharedStorage<{ isOpen: boolean } | undefined>('transaction');
 
-/**
- * Runs the user's code of a transaction. It throws even if that code has caught our refusal, because the SQL would
- * otherwise commit without its job. Callbacks that the code leaves behind may submit jobs once it has ended.
- */
+/** Runs the user's code of a transaction. Callbacks that the code leaves behind may submit jobs once it has ended. */
 export async function runInTransaction<T>(code: () => T | PromiseLike<T>): Promise<T> {
   const transaction = { isOpen: true };
   try {
-    return await getStorage().run(transaction, () => rethrowUncatchable(code));
+    return await getStorage().run(transaction, code);
   } finally {
     transaction.isOpen = false;
   }
