@@ -122,37 +122,18 @@ describe("a refusal of the job's own code", () => {
 describe('a refusal that code outside a job catches', () => {
   const ignore = () => {};
 
-  it('fails the message of a queue, and lets its group continue', async () => {
-    const orders = defineQueue({
-      name: 'orders',
-      schema: z.boolean(),
-      uses: [ship],
-      async handle({ body: hasCard }, context) {
-        const input = hasCard ? withCard() : { id: 'a' };
-        await context.jobs.submit(ship, { key: 'a', input }).catch(ignore);
-      },
-    });
-    await using local = await startLocal({ jobs: [ship], queues: [orders] });
-
-    for (const hasCard of [true, false]) await local.queue(orders).send(hasCard, { group: 'a' });
-    await local.runUntilIdle();
-
-    expect(local.telemetry('message-dead-lettered')).toMatchObject([
-      { failure: { code: 'input-invalid' } },
-    ]);
-    expect(await local.jobs.get(ship, 'a')).toMatchObject({ status: 'waiting' });
-  });
-
-  it('fails only the refused message of a batch', async () => {
+  it("is reported for a batch, without repeating the batch's other messages", async () => {
+    const handled: string[] = [];
     const orders = defineQueue({
       name: 'orders',
       schema: z.string(),
       uses: [ship],
-      async handleBatch(messages) {
-        for (const { body: key } of messages)
-          await jobs
-            .submit(ship, { key, input: key === 'b' ? withCard() : { id: key } })
-            .catch(ignore);
+      async handleBatch(messages, context) {
+        for (const { body: key } of messages) {
+          const input = key === 'b' ? withCard() : { id: key };
+          await context.jobs.submit(ship, { key, input }).catch(ignore);
+          handled.push(key);
+        }
       },
     });
     await using local = await startLocal({ jobs: [ship], queues: [orders] });
@@ -160,26 +141,16 @@ describe('a refusal that code outside a job catches', () => {
     for (const key of ['a', 'b', 'c']) await local.queue(orders).send(key, { group: 'a' });
     await local.runUntilIdle();
 
-    expect(local.telemetry('message-dead-lettered')).toHaveLength(1);
-    const submitted = await local.jobs.list(ship).toArray();
-    expect(submitted.map(({ key }) => key).sort()).toEqual(['a', 'c']);
+    expect(local.telemetry('call-refused')).toMatchObject([{ failure: { code: 'input-invalid' } }]);
+    expect(handled).toEqual(['a', 'b', 'c']);
   });
 
-  it("still lets a queue's handler catch an input that the job's schema refuses", async () => {
-    const orders = defineQueue({
-      name: 'orders',
-      schema: z.null(),
-      uses: [ship],
-      async handle() {
-        await jobs.submit(ship, { key: 'a', input: {} as never }).catch(ignore);
-      },
-    });
-    await using local = await startLocal({ jobs: [ship], queues: [orders] });
+  it("isn't confused with an input that the job's schema refuses", async () => {
+    await using local = await startLocal({ jobs: [ship] });
 
-    await local.queue(orders).send(null, { group: 'a' });
-    await local.runUntilIdle();
+    const submission = jobs.submit(ship, { key: 'a', input: {} as never });
 
-    expect(local.telemetry('message-done')).toHaveLength(1);
+    await expect(submission).rejects.toMatchObject({ code: 'input-invalid' });
     expect(local.telemetry('call-refused')).toEqual([]);
   });
 

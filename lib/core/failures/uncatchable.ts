@@ -11,7 +11,7 @@
 import { getSharedStorage } from '../shared-storage.ts';
 import { Failure, type FailureFacts, isFailure } from './failure.ts';
 
-/** Watches the user's code of a job, a step, a transaction or a queue. The innermost watcher counts. */
+/** Watches the user's code of a job, a step or a transaction. The innermost watcher counts. */
 interface Watcher {
   readonly isInJob: boolean;
   /** Called when an uncatchable failure arises. */
@@ -57,8 +57,8 @@ export function watchJob<Result>(
 }
 
 /**
- * Calls the function of a step, a transaction or a queue. If an uncatchable failure arises in it, we throw that failure
- * however the function ends, so that its result isn't saved, its SQL isn't committed, and its message isn't deleted.
+ * Calls the function of a step or a transaction. If an uncatchable failure arises in it, we throw that failure however
+ * the function ends, so that its result isn't saved and its SQL isn't committed.
  */
 export async function rethrowUncatchable<Result>(work: () => Result): Promise<Awaited<Result>> {
   const outer = getWatchers().getStore();
@@ -81,7 +81,7 @@ export async function rethrowUncatchable<Result>(work: () => Result): Promise<Aw
   });
 }
 
-/** Runs code that belongs to no job, step, transaction or queue, whatever has called it. */
+/** Runs code that belongs to no job, step or transaction, whatever has called it. */
 export function runUnwatched<Result>(work: () => Result): Result {
   return getWatchers().run(undefined, work);
 }

@@ -4,8 +4,8 @@ import type { Backend } from '../ports/backend.ts';
 import { ignoreObserverErrors } from './instrument.ts';
 
 /**
- * Logs a call's uncatchable failure. We can enforce that mark only in jobs, queues and our own transactions, so the
- * `catch` of other code, such as an API, could otherwise hide that every call is being refused.
+ * Reports a call's uncatchable failure, so that a `catch` in an API or a queue's handler can't hide that every call is
+ * being refused. We let that code catch the failure, because failing its message would run its `catch` in every retry.
  */
 export function reportRefusal<Result>(backend: Backend, call: Promise<Result>): Promise<Result> {
   return call.catch((failure: unknown) => {

@@ -107,8 +107,8 @@ export interface TelemetryEvents {
   /** A job was submitted. */
   'job-submitted': JobFields;
   /**
-   * A call such as `jobs.submit` was refused because of a mistake in your code. This is reported even if your
-   * code catches the error.
+   * A call such as `jobs.submit` was refused because of a mistake in your code. This is reported even if you
+   * catch the error.
    */
   'call-refused': { failure: Failure };
   /**

@@ -51,6 +51,8 @@ describe('a monitored function', () => {
     ['outbox-dropped', { job, call: 'submit' }, ['faults shop copy-all 1']],
     ['outbox-dropped', { job, call: 'notify' }, ['faults shop copy-all 1']],
     ['outbox-dropped', { job, call: 'cancel' }, []],
+    ['call-refused', { failure: fatal('input-invalid', '') }, ['faults shop own 1']],
+    ['call-refused', { failure: fatal('job-notified', '') }, []],
     ['job-message-invalid', {}, ['faults shop own 1']],
     ['message-dead-lettered', { failure: fatal('row-malformed', '') }, []],
     ['message-failed', { failingFor: minutes(9) }, []],

@@ -56,6 +56,7 @@ const sections: readonly Section[] = [
     intro:
       'These log lines report jobs that have failed or are held up. To find one in your logs, filter by its `kind` field.',
     kinds: [
+      'call-refused',
       'attempt-failed',
       'step-failed',
       'job-failed',
