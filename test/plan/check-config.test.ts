@@ -64,7 +64,7 @@ describe('one name for postgres.handleOnce', () => {
     await expect(startLocal(withHandlers())).rejects.toMatchObject({
       code: 'config-invalid',
       message: expect.stringMatching(
-        /^queue "orders" and consumer "books" both pass "shop".* the one that isn't deployed yet/,
+        /^queue "orders" and consumer "books" both pass "shop".* two names would run that work twice.* the one that isn't deployed yet/,
       ),
     });
   });

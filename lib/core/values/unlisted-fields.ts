@@ -48,7 +48,7 @@ export interface UnlistedOrigin {
 
 export function unlistedFailure(path: FieldPath, origin: UnlistedOrigin): Error {
   const { code, subject, name, schemaName = 'its schema' } = origin;
-  const message = `${subject} has the field ${formatPath(name, path)}, which ${schemaName} doesn't list, so the whole call was refused. Leave the field out. If it is meant to be stored and is no secret, add it to the schema, or allow all fields with z.looseObject, v.looseObject or ArkType's '[string]': 'unknown'`;
+  const message = `${subject} has the field ${formatPath(name, path)}, which ${schemaName} doesn't list, so the whole call was refused. Leave the field out. If it is meant to be stored and is no secret, add it to the schema, or allow all fields with z.looseObject, v.looseObject or ArkType's '[string]': 'unknown', which also pass them to your code`;
   return makeUncatchable(fatal(code, message));
 }
 

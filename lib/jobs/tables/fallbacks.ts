@@ -27,7 +27,7 @@ export async function refuseFallbacks(
     const fields = listAttributeSchemas(rows, name);
     const verdicts = await Promise.all(fields.map((field) => couldProduce(field, value)));
     if (verdicts.includes(true)) continue;
-    const message = `the item of ${subject} has no "${name}", and a transform in the schema of table "${table.name}" fills it in, so the put would store that value. If the value is a secret, let the transform always overwrite the attribute, which also hides what existing rows store. Otherwise pass the value in the item, or give the field a default of its own`;
+    const message = `the item of ${subject} has no "${name}", and a transform in the schema of table "${table.name}" fills it in, so the put would store that value. If the value is a secret, let the transform always overwrite the attribute, which also hides what existing rows store. Otherwise pass the value in the item, or, if it is the same for all rows, make it the field's default`;
     throw makeUncatchable(fatal('item-invalid', message, { facts: { table: table.name } }));
   }
 }

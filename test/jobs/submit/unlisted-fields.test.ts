@@ -55,7 +55,7 @@ describe("a field that the input's schema doesn't list", () => {
 
     expect(error).toMatchObject({ code: 'input-invalid' });
     expect(error.message).toContain(`has the field ${field},`);
-    expect(error.message).toMatch(/Leave the field out\. If it .* is no secret/);
+    expect(error.message).toMatch(/Leave the field out\. If it .* is no secret.* also pass them to your code/);
     expect(error.message).not.toContain('4242');
     expect(await local.jobs.get(order, 'a')).toBeUndefined();
   });
