@@ -53,6 +53,7 @@ describe('a monitored function', () => {
     ['outbox-dropped', { job, call: 'cancel' }, []],
     ['call-refused', { failure: fatal('input-invalid', '') }, ['faults shop own 1']],
     ['call-refused', { failure: fatal('job-notified', '') }, []],
+    ['call-refused', { failure: fatal('submit-in-transaction', '') }, []],
     ['job-message-invalid', {}, ['faults shop own 1']],
     ['message-dead-lettered', { failure: fatal('row-malformed', '') }, []],
     ['message-failed', { failingFor: minutes(9) }, []],
