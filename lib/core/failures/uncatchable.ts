@@ -33,6 +33,11 @@ export function isUncatchable({ facts }: { readonly facts?: FailureFacts }): boo
   return facts?.['uncatchable'] === true;
 }
 
+/** Like {@link isUncatchable}, but for any value that was thrown. */
+export function isUncatchableError(error: unknown): error is Failure {
+  return isFailure(error) && isUncatchable(error);
+}
+
 /**
  * Wraps a call that a job's code may make, such as `jobs.submit`. In a job, an uncatchable failure leaves the call
  * pending forever, because the code's `catch` could otherwise call a payment provider before the attempt has ended.
@@ -42,7 +47,7 @@ export function withholdFromJob<Result>(call: Promise<Result>): Promise<Result> 
   const watcher = getWatchers().getStore();
   if (!watcher?.isInJob) return call;
   return call.catch((error: unknown) => {
-    if (!(isFailure(error) && isUncatchable(error))) throw error;
+    if (!isUncatchableError(error)) throw error;
     watcher.abandon(error);
     return new Promise<never>(() => {});
   });

@@ -1,5 +1,4 @@
-import { isFailure } from '../failures/failure.ts';
-import { isUncatchable } from '../failures/uncatchable.ts';
+import { isUncatchableError } from '../failures/uncatchable.ts';
 import type { Backend } from '../ports/backend.ts';
 import { ignoreObserverErrors } from './instrument.ts';
 
@@ -9,7 +8,7 @@ import { ignoreObserverErrors } from './instrument.ts';
  */
 export function reportRefusal<Result>(backend: Backend, call: Promise<Result>): Promise<Result> {
   return call.catch((failure: unknown) => {
-    if (isFailure(failure) && isUncatchable(failure)) {
+    if (isUncatchableError(failure)) {
       const observe = ignoreObserverErrors(backend.observe);
       observe({ kind: 'call-refused', at: backend.clock.now(), failure });
     }
