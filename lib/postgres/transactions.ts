@@ -54,7 +54,7 @@ export class Transactions<Tx> {
     const calls = new CallTracker();
     this.#open.set(tx, calls);
     try {
-      // Even if the code catches the refusal of a call, we throw it, so that the SQL can't commit without that call.
+      // A call that the code hasn't awaited can still have an uncatchable failure, which must roll back the SQL too.
       return await rethrowUncatchable(async () => {
         const result = await runInTransaction(code);
         await calls.waitForAll();

@@ -7,7 +7,7 @@
  */
 
 import { unavailable } from '../../core/failures/failure.ts';
-import { makeUncatchable } from '../../core/failures/uncatchable.ts';
+import { makeUncatchable, rethrowUncatchable } from '../../core/failures/uncatchable.ts';
 import { getSharedStorage } from '../../core/shared-storage.ts';
 
 const getStorage = () => getSharedStorage<{ isOpen: boolean } | undefined>('transaction');
@@ -16,7 +16,8 @@ const getStorage = () => getSharedStorage<{ isOpen: boolean } | undefined>('tran
 export async function runInTransaction<T>(code: () => T | PromiseLike<T>): Promise<T> {
   const transaction = { isOpen: true };
   try {
-    return await getStorage().run(transaction, code);
+    // In a job, a refused call never settles, so without `rethrowUncatchable` we would never reach the `finally`.
+    return await getStorage().run(transaction, () => rethrowUncatchable(code));
   } finally {
     transaction.isOpen = false;
   }
