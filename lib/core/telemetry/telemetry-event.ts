@@ -107,7 +107,7 @@ export interface TelemetryEvents {
   /** A job was submitted. */
   'job-submitted': JobFields;
   /**
-   * A call such as `jobs.submit` was refused because of a mistake in your code. This is reported even if you
+   * A call was refused for an unlisted field, `submit-in-transaction` or `job-notified`. This is reported even if you
    * catch the error.
    */
   'call-refused': { failure: Failure };
