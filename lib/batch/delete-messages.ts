@@ -9,11 +9,9 @@ import type { Context } from 'aws-lambda';
 import { transient } from '../core/failures/failure.ts';
 import { getRemainingTime } from '../core/invocation/handler-context.ts';
 import type { Backend } from '../core/ports/backend.ts';
+import { maxMessagesPerRequest } from '../core/resources/queue-limits.ts';
 import { toFields } from '../core/values/fields.ts';
 import type { Message } from './sqs-messages.ts';
-
-/** `DeleteMessageBatch` takes up to 10 messages. */
-const maxEntries = 10;
 
 /** How many milliseconds we wait for one request, because a function in a VPC may be unable to reach SQS. */
 const longestWait = 5_000;
@@ -42,7 +40,7 @@ export async function deleteMessages(
     sqs = new sdk.SQS({ useQueueUrlAsEndpoint: false });
     const QueueUrl = `${sqs.config.endpointProvider({ Region }).url}${account}/${name}`;
     while (waiting.length > 0) {
-      const groups = waiting.splice(0, maxEntries);
+      const groups = waiting.splice(0, maxMessagesPerRequest);
       const Entries = groups.map((group, index) => ({
         Id: `${index}`,
         ReceiptHandle: group.shift()?.record.receiptHandle,

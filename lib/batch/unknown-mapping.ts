@@ -9,23 +9,17 @@
 
 import type { Context, SQSRecord } from 'aws-lambda';
 import { transient } from '../core/failures/failure.ts';
-import { mappingVariables, ownQueueStatement } from '../core/resources/environment.ts';
+import { isMappingKnown, statementVariable } from '../core/resources/mapping-statement.ts';
 import { findInvocationUrl, isOnLambda, post } from './runtime-api.ts';
 import { isTestRecord } from './sqs-messages.ts';
-
-const { reportsFailures, queueArn } = mappingVariables;
 
 /** @param record - names the queue or stream that the batch has come from */
 export function isMappingUnknown(
   lambdaContext: Context,
   record: Pick<SQSRecord, 'eventSourceARN'>,
 ): boolean {
-  const source = record.eventSourceARN;
   // biome-ignore lint/style/noProcessEnv: a `fifoHandler` has no backend that could read the deployment's variables.
-  const { [reportsFailures]: statement, [queueArn]: ownQueue = source } = process.env;
-  // Our constructs speak only for the mapping that they have created. Somebody may add another one, for example in the
-  // AWS console to process the dead letters.
-  const isKnown = statement === 'true' || (statement === ownQueueStatement && source === ownQueue);
+  const isKnown = isMappingKnown(process.env, record.eventSourceARN);
   return !isKnown && isOnLambda(lambdaContext) && !isTestRecord(record);
 }
 
@@ -37,7 +31,7 @@ export function isMappingUnknown(
 export async function failInvocation(lambdaContext: Context): Promise<never> {
   const failure = transient(
     'batch-unfinished',
-    `failing, so that Lambda keeps the unfinished messages. To report them instead, turn on ReportBatchItemFailures in the event source mapping, and then set the environment variable ${reportsFailures} to true`,
+    `this invocation fails so that Lambda keeps its unfinished messages. To report them instead, turn on ReportBatchItemFailures in the event source mapping, and then set the environment variable ${statementVariable} to true`,
   );
   // The user's middleware may turn our error into a response, which Lambda would take for a success. So we report the
   // error to Lambda first. The middleware still sees it, and Lambda refuses the second result, which the runtime sends.

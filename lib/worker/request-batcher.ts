@@ -8,9 +8,7 @@
 
 import { transient } from '../core/failures/failure.ts';
 import type { EntryResult } from '../core/ports/receiver.ts';
-
-/** SQS takes and returns up to 10 messages in one request. */
-export const maxMessagesPerRequest = 10;
+import { maxMessagesPerRequest } from '../core/resources/queue-limits.ts';
 
 interface BatcherSettings<Entry> {
   send(entries: readonly Entry[]): Promise<readonly EntryResult[]>;

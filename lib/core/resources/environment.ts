@@ -32,20 +32,6 @@ export const environmentVariables = {
   worker: 'LANEKEEPER_WORKER',
 } as const;
 
-/** The environment variables that tell a handler whether Lambda reads its list of failed messages. */
-export const mappingVariables = {
-  /**
-   * `true` if all of the function's event source mappings have `ReportBatchItemFailures`. Users set this variable. Our
-   * CDK constructs and our Terraform module default it to `ownQueueStatement`.
-   */
-  reportsFailures: 'LANEKEEPER_REPORTS_FAILURES',
-  /** The ARN of the queue for which our CDK constructs or our Terraform module have created the function's mapping. */
-  queueArn: 'LANEKEEPER_QUEUE_ARN',
-} as const;
-
-/** Says that only the mapping of the queue in `LANEKEEPER_QUEUE_ARN` is known to have `ReportBatchItemFailures`. */
-export const ownQueueStatement = 'own-queue';
-
 /** Takes the place of an id in `LANEKEEPER_MAPPINGS` if containers poll the queue, which then has no mapping. */
 export const containerMapping = 'container';
 

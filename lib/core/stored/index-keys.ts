@@ -20,7 +20,10 @@ export type DuePartition =
   | 'blocked'
   | 'clean'
   | 'expire'
-  | `${'run' | 'wake' | 'behind'}#${string}`;
+  | `${(typeof unfinishedPartitions)[number]}#${string}`;
+
+/** The partitions in which unfinished jobs can be found by their name, which follows the `#`. */
+export const unfinishedPartitions = ['run', 'wake', 'behind'] as const;
 
 export const formatDueKey = (partition: DuePartition, shard: number): string =>
   `${partition}#${shard}`;

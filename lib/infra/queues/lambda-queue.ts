@@ -1,10 +1,11 @@
 import { Duration, aws_lambda as lambda } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { environmentVariables } from '../../core/resources/environment.ts';
 import {
-  environmentVariables,
-  mappingVariables,
   ownQueueStatement,
-} from '../../core/resources/environment.ts';
+  ownQueueVariable,
+  statementVariable,
+} from '../../core/resources/mapping-statement.ts';
 import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
 import { chooseBatchingWindow } from '../../plan/access/queue-access.ts';
 import { NestedFunctionScope } from '../lambda/nested-stacks.ts';
@@ -37,14 +38,13 @@ export class LambdaQueue extends HandlerQueue {
 
   constructor(scope: Construct, id: string, props: LambdaQueueProps) {
     super(scope, id, props.limits ?? resolveQueueLimits(props), props);
-    const { reportsFailures, queueArn } = mappingVariables;
     const environment = {
       // The user may extend this statement to the mappings that they add.
-      [reportsFailures]:
-        props.functionDefaults?.environment?.[reportsFailures] ?? ownQueueStatement,
+      [statementVariable]:
+        props.functionDefaults?.environment?.[statementVariable] ?? ownQueueStatement,
       ...props.environment,
       ...this.environment,
-      [queueArn]: this.queue.queueArn,
+      [ownQueueVariable]: this.queue.queueArn,
     };
     const functionScope = props.isNested ? new NestedFunctionScope(scope, this) : this;
     this.function = createFunction(functionScope, { ...props, environment }, this);

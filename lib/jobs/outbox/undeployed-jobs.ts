@@ -15,7 +15,7 @@
 import type { JobId } from '../../core/ids.ts';
 import { shuffle } from '../../core/lists.ts';
 import type { Row, RowChange, Store, StoreCondition } from '../../core/ports/store.ts';
-import { listDueKeys } from '../../core/stored/index-keys.ts';
+import { listDueKeys, unfinishedPartitions } from '../../core/stored/index-keys.ts';
 import { jobNameKey, jobNamePartition, parseJobId } from '../../core/stored/job-keys.ts';
 import { dueIndex, tables } from '../../core/stored/names.ts';
 import { elapsed, type Instant, minutes } from '../../core/time.ts';
@@ -102,7 +102,7 @@ async function checkMissingName(engine: Engine, row: NameRow): Promise<void> {
 
 /** Returns any job with this name that is queued, running or waiting. */
 async function findUnfinishedJob(store: Store, name: string): Promise<JobId | undefined> {
-  for (const partition of ['run', 'wake', 'behind'] as const) {
+  for (const partition of unfinishedPartitions) {
     const readFirst = (pk: string) =>
       Array.fromAsync(store.query(tables.jobs, { index: dueIndex.index, pk, limit: 1 }));
     const [first] = (await Promise.all(listDueKeys(`${partition}#${name}`).map(readFirst))).flat();

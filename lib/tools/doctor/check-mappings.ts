@@ -33,6 +33,7 @@ export async function checkMappings(context: DoctorContext): Promise<readonly Fi
   const lambda = new LambdaClient(context.config);
   const streamArn = await findJobsStreamArn(context);
   const consumerQueues: Resource[] = [];
+  const queueHandlers: Resource[] = [];
   let queueConcurrency = 0;
 
   async function checkMapping(name: string, id: string): Promise<readonly Finding[]> {
@@ -46,12 +47,14 @@ export async function checkMappings(context: DoctorContext): Promise<readonly Fi
     queueConcurrency += mapping.ScalingConfig?.MaximumConcurrency ?? 0;
     // The queue `wakeUps` triggers the timer, our built-in function that wakes waiting jobs.
     const isTimer = name === targets.wakeUps;
-    const shouldCheckQueue = isQueueMapping(mapping) && !isTimer;
+    const queueChecks: Promise<readonly Finding[]>[] = [];
+    if (isQueueMapping(mapping) && !isTimer) {
+      queueHandlers.push(handler);
+      queueChecks.push(checkFunctionQueue(context, lambda, { queue, handler }));
+    }
     return [
       ...checkMappingSettings(mapping, resource, streamArn),
-      ...(await collectFindings(
-        shouldCheckQueue ? [checkFunctionQueue(context, lambda, { id, queue, handler })] : [],
-      )),
+      ...(await collectFindings(queueChecks)),
       // If these checks can't run, that is only a warning, because an operator may not have the permissions for them,
       // or may not have installed the SDK client for EventBridge.
       ...(await collectFindings(
@@ -75,6 +78,7 @@ export async function checkMappings(context: DoctorContext): Promise<readonly Fi
   }
   return [
     ...findings,
+    ...(await collectFindings([checkAddedMappings(context, lambda, queueHandlers)], 'warning')),
     ...(await collectFindings([checkConcurrency(context, lambda, queueConcurrency)], 'warning')),
     ...(await collectFindings([checkSubscriptions(context, consumerQueues)])),
   ];
@@ -90,11 +94,11 @@ async function findJobsStreamArn(context: DoctorContext): Promise<string | undef
   return response?.Table?.LatestStreamArn;
 }
 
-/** Checks that a queue's settings suit the Lambda function that reads it, and that function's other mappings. */
+/** Checks that a queue's settings suit the Lambda function that reads it. */
 async function checkFunctionQueue(
   context: DoctorContext,
   lambda: LambdaClient,
-  { id, queue, handler }: { id: string; queue: Resource; handler: Resource },
+  { queue, handler }: { queue: Resource; handler: Resource },
 ): Promise<readonly Finding[]> {
   const [name = ''] = queue.names;
   const { timeout: functionTimeout, variables: env } = await readFunction(context, lambda, handler);
@@ -108,10 +112,7 @@ async function checkFunctionQueue(
   // We calculate the visibility timeout instead of taking it from `expectedSettings`. The value there is outdated if
   // somebody has changed the function's timeout by hand.
   const visibility = calculateMinimumVisibility(name, functionTimeout);
-  return collectFindings([
-    checkQueuePair(context, queue, { ...expectedSettings, kind, visibility, deadLetters }),
-    checkAddedMappings(context, lambda, handler, { ownId: id, variables: env }),
-  ]);
+  return checkQueuePair(context, queue, { ...expectedSettings, kind, visibility, deadLetters });
 }
 
 /** Returns the shortest visibility timeout that we accept for a queue. */

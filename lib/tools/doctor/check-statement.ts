@@ -12,7 +12,7 @@ import {
   paginateListEventSourceMappings,
 } from '@aws-sdk/client-lambda';
 import type { NameMap } from '../../aws/settings.ts';
-import { mappingVariables, ownQueueStatement } from '../../core/resources/environment.ts';
+import { isMappingKnown, statementVariable } from '../../core/resources/mapping-statement.ts';
 import { formatCount } from '../operations/format.ts';
 import { parseFunctionName, readFunction } from './check-functions.ts';
 import type { DoctorContext } from './context.ts';
@@ -24,15 +24,13 @@ import {
   type Resource,
 } from './finding.ts';
 
-const { reportsFailures, queueArn } = mappingVariables;
-
 /** Checks a function that the user has deployed with their own tool. `id` is its name or its ARN. */
 export async function checkOwnFunction(context: DoctorContext, id: string): Promise<DoctorReport> {
   const lambda = new LambdaClient(context.config);
   const handler: Resource = { kind: 'function', id, names: [] };
   // This also fails for a function that doesn't exist.
   await readFunction(context, lambda, handler);
-  const mappings = await listMappings(context, lambda, handler);
+  const mappings = await listMappings(context, lambda, [handler]);
   const problem = 'has no event source mapping, so nothing was checked';
   return {
     findings:
@@ -44,34 +42,36 @@ export async function checkOwnFunction(context: DoctorContext, id: string): Prom
 }
 
 /**
- * Checks the mappings that the user has added to a function of a deployment, beside the one with the id `ownId`.
- * Without the user's statement, such mappings can't lose a message, so we then need no permission to list them.
+ * Checks the mappings that the user has added to the functions of a deployment. It reports only false statements,
+ * because a mapping that is unknown to its function can't lose a message.
  */
 export async function checkAddedMappings(
   context: DoctorContext,
   lambda: LambdaClient,
-  handler: Resource,
-  { ownId, variables }: { readonly ownId: string; readonly variables: NameMap },
+  handlers: readonly Resource[],
 ): Promise<readonly Finding[]> {
-  if (variables[reportsFailures] !== 'true') return [];
-  const mappings = await listMappings(context, lambda, handler);
-  const added = mappings.filter(({ UUID }) => UUID !== ownId);
-  return checkStatements(context, lambda, added);
+  const ownIds = Object.values(context.mappings);
+  const mappings = await listMappings(context, lambda, handlers);
+  const added = mappings.filter(({ UUID = '' }) => !ownIds.includes(UUID));
+  const findings = await checkStatements(context, lambda, added);
+  return findings.filter(({ code }) => code !== 'mapping-unknown');
 }
 
-/** We filter the account's mappings ourselves, so that we also find those of the function's aliases and versions. */
-function listMappings(
+/** We filter the account's mappings ourselves, so that we also find those of the functions' aliases and versions. */
+async function listMappings(
   { access }: DoctorContext,
   client: LambdaClient,
-  handler: Resource,
+  handlers: readonly Resource[],
 ): Promise<readonly MappingSettings[]> {
-  const name = parseFunctionName(handler.id);
-  return access(handler, 'lambda:ListEventSourceMappings', async () => {
-    const pages = await Array.fromAsync(paginateListEventSourceMappings({ client }, {}));
-    return pages
-      .flatMap(({ EventSourceMappings = [] }) => EventSourceMappings)
-      .filter(({ FunctionArn = '' }) => parseFunctionName(FunctionArn) === name);
-  });
+  const [first] = handlers;
+  if (first === undefined) return [];
+  const pages = await access(first, 'lambda:ListEventSourceMappings', () =>
+    Array.fromAsync(paginateListEventSourceMappings({ client }, {})),
+  );
+  const names = handlers.map(({ id }) => parseFunctionName(id));
+  return pages
+    .flatMap(({ EventSourceMappings = [] }) => EventSourceMappings)
+    .filter(({ FunctionArn = '' }) => names.includes(parseFunctionName(FunctionArn)));
 }
 
 /** Each version of a function has its own variables, so we read those of the version that a mapping invokes. */
@@ -93,15 +93,11 @@ async function checkStatements(
 export function judgeStatement(mapping: MappingSettings, variables: NameMap): readonly Finding[] {
   const { UUID = '', EventSourceArn, FunctionResponseTypes = [] } = mapping;
   const resource: Resource = { kind: 'mapping', id: UUID, names: [] };
-  const statement = variables[reportsFailures];
-  const isStated =
-    statement === 'true' ||
-    (statement === ownQueueStatement && EventSourceArn === variables[queueArn]);
-  if (!isStated) {
-    const problem = `is unknown to its function, so each failed message fails the whole invocation. Turn on ReportBatchItemFailures in all of the function's mappings, and then set its environment variable ${reportsFailures} to true`;
+  if (!isMappingKnown(variables, EventSourceArn)) {
+    const problem = `is unknown to its function, so each failed message fails the whole invocation. Turn on ReportBatchItemFailures in all of the function's mappings, and then set its environment variable ${statementVariable} to true`;
     return [createFinding(resource, 'mapping-unknown', problem, 'warning')];
   }
-  const falseStatement = `although its function's ${reportsFailures} says that it reports failures, so Lambda treats failed records as processed`;
+  const falseStatement = `although its function's ${statementVariable} says that it reports failures, so Lambda treats failed records as processed`;
   if (!FunctionResponseTypes.includes('ReportBatchItemFailures')) {
     const problem = `doesn't have ReportBatchItemFailures, ${falseStatement}. Turn that setting on`;
     const call = formatAwsCall('lambda update-event-source-mapping', {

@@ -1,9 +1,12 @@
 import { EventBridgeClient, RemoveTargetsCommand } from '@aws-sdk/client-eventbridge';
 import {
+  CreateAliasCommand,
   DeleteEventSourceMappingCommand,
   GetFunctionConfigurationCommand,
   LambdaClient,
+  PublishVersionCommand,
   PutFunctionRecursionConfigCommand,
+  UpdateFunctionConfigurationCommand,
 } from '@aws-sdk/client-lambda';
 import { SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
@@ -102,6 +105,27 @@ describe('the doctor', () => {
       findings: [expected],
       checked: [`2 event source mappings of the function ${name}`],
     });
+  });
+
+  it('reports a false statement that only an alias of the function still makes', async () => {
+    const FunctionName = uniqueName();
+    const lambda = new LambdaClient({});
+    await createFunction(FunctionName, { LANEKEEPER_REPORTS_FAILURES: 'true' });
+    const { Version } = await lambda.send(new PublishVersionCommand({ FunctionName }));
+    const { AliasArn = '' } = await lambda.send(
+      new CreateAliasCommand({ FunctionName, Name: 'live', FunctionVersion: Version }),
+    );
+    const Environment = { Variables: { LANEKEEPER_REPORTS_FAILURES: 'false' } };
+    await lambda.send(new UpdateFunctionConfigurationCommand({ FunctionName, Environment }));
+    const createQueue = async () => readQueueArn(await createJobQueue());
+    const own = await createMapping(FunctionName, await createQueue(), queueMappingSettings);
+    await createMapping(AliasArn, await createQueue(), {});
+    const expected = ['error mapping-partial-responses-off'];
+
+    expect(await findCodes(withMapping('queue-orders', own))).toEqual(expected);
+    expect(
+      (await findCodes({ ...deployment.settings, ownFunction: FunctionName })).toSorted(),
+    ).toEqual([...expected, 'warning mapping-unknown']);
   });
 
   it('names the rule if the timer is dead', async () => {

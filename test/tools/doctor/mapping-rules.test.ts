@@ -159,6 +159,12 @@ describe("a function's statement that its mappings report failures", () => {
     ['is missing', {}, {}, ['warning mapping-unknown']],
     ["is a construct's", {}, ownQueue, []],
     ["is a construct's, for another queue", streamMapping, ownQueue, ['warning mapping-unknown']],
+    [
+      "was copied from a construct's function without its queue, and is false",
+      { FunctionResponseTypes: [] },
+      { LANEKEEPER_REPORTS_FAILURES: 'own-queue' },
+      [off],
+    ],
     ['is false for Kafka without the provisioned mode', kafka, stated, [off]],
     ['is true for Kafka', { ...kafka, ProvisionedPollerConfig: { MinimumPollers: 1 } }, stated, []],
   ])('%s', (_, change, variables, expected) => {

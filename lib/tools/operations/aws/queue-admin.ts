@@ -18,9 +18,8 @@ import {
   type QueueAdmin,
   type QueueDescription,
 } from '../../../core/ports/queue-admin.ts';
+import { maxMessagesPerRequest } from '../../../core/resources/queue-limits.ts';
 import { explainMissingClients } from '../../optional-clients.ts';
-
-const maxBatchSize = 10;
 
 /** The {@link QueueAdmin} for SQS and Lambda. Only the methods for mappings need `@aws-sdk/client-lambda`. */
 export class SqsQueueAdmin implements QueueAdmin {
@@ -50,7 +49,7 @@ export class SqsQueueAdmin implements QueueAdmin {
   async receive(queue: string): Promise<readonly SQSRecord[]> {
     const command = new ReceiveMessageCommand({
       QueueUrl: await this.#findUrl(queue),
-      MaxNumberOfMessages: maxBatchSize,
+      MaxNumberOfMessages: maxMessagesPerRequest,
       VisibilityTimeout: inspectionTimeout / 1_000,
       // Without long polling, SQS asks only some of its servers, and may miss messages.
       WaitTimeSeconds: 1,
@@ -71,12 +70,14 @@ export class SqsQueueAdmin implements QueueAdmin {
 
   async makeVisible(queue: string, receiptHandles: readonly string[]): Promise<boolean> {
     let refused = 0;
-    for (let start = 0; start < receiptHandles.length; start += maxBatchSize) {
-      const Entries = receiptHandles.slice(start, start + maxBatchSize).map((handle, index) => ({
-        Id: String(index),
-        ReceiptHandle: handle,
-        VisibilityTimeout: 0,
-      }));
+    for (let start = 0; start < receiptHandles.length; start += maxMessagesPerRequest) {
+      const Entries = receiptHandles
+        .slice(start, start + maxMessagesPerRequest)
+        .map((handle, index) => ({
+          Id: String(index),
+          ReceiptHandle: handle,
+          VisibilityTimeout: 0,
+        }));
       const QueueUrl = await this.#findUrl(queue);
       const { Failed = [] } = await this.#sqs
         .send(new ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries }))

@@ -3,6 +3,7 @@
  * come from the rows that jobs/outbox/undeployed-jobs.ts keeps for the alarm `EngineLate`.
  */
 
+import { unfinishedPartitions } from '../../../core/stored/index-keys.ts';
 import { readJobNames } from '../../../jobs/outbox/undeployed-jobs.ts';
 import { formatCommand } from '../action.ts';
 import { type Alert, reportUnreadable } from '../alert.ts';
@@ -31,14 +32,15 @@ export async function checkUndeployedJobs(source: JobSource): Promise<readonly A
 }
 
 async function checkName(source: JobSource, name: string): Promise<readonly Alert[]> {
-  const read = (partition: 'run' | 'wake' | 'behind') =>
+  const read = (partition: (typeof unfinishedPartitions)[number]) =>
     readDue(source.backend.store, `${partition}#${name}`, itemsPerShard.overview);
-  const [active, waking, behind] = await Promise.all([read('run'), read('wake'), read('behind')]);
-  const jobs = joinResults([active, waking, behind]);
+  const partitions = await Promise.all(unfinishedPartitions.map(read));
+  const jobs = joinResults(partitions);
   if (jobs.kind === 'failed') return [reportUnreadable(`the ${name} jobs`, jobs.reason)];
   if (jobs.value.length === 0) return [];
   // One command can select only one of the two statuses. Once it has run, this alert suggests the other.
-  const status = listItems(active).length > 0 ? 'active' : 'waiting';
+  const active = partitions[unfinishedPartitions.indexOf('run')];
+  const status = active && listItems(active).length > 0 ? 'active' : 'waiting';
   return [
     {
       kind: 'removed',
