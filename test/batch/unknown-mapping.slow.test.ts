@@ -4,16 +4,20 @@ import middy from '@middy/core';
 import type { Context, SQSRecord } from 'aws-lambda';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import {
+  defineConsumer,
   defineQueue,
   fifoHandler,
   seconds,
   streamHandler,
   type TelemetryEvent,
+  unavailable,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { startStubEndpoint } from '../aws/support/stub-endpoint.ts';
 import { createRecord, createSqsEvent, createTestBackend } from '../support/backend.ts';
+import { copyJob, createCopyJobRow, getEnvelopes } from '../support/copy-job.ts';
+import { completeWithInput, countJob, submitJobMessages } from '../support/count-job.ts';
 import { kafkaEvent, kafkaRecord } from './streams/events.ts';
 
 const queueArn = createRecord('A1').eventSourceARN;
@@ -162,6 +166,40 @@ describe('behind an unknown mapping, a handler for SQS', () => {
       unfinished,
     );
     expect(aws.deletions).toEqual([['A1']]);
+  });
+
+  it("keeps a consumer's failed event, and the later events of its job", async () => {
+    await using aws = await startAws();
+    const consumer = defineConsumer({
+      name: 'mails',
+      events: copyJob,
+      handle: ({ id }) => handle({ id: id.endsWith(':2') ? `${id}!` : id }),
+    });
+    const records = getEnvelopes(createCopyJobRow('a', { events: 3 })).map((envelope, index) =>
+      createRecord(`A${index + 1}`, { body: JSON.stringify(envelope) }),
+    );
+    const handler = createHandlerOn(consumer, createTestBackend());
+
+    await expect(handler(createSqsEvent(...records), context)).rejects.toMatchObject(unfinished);
+    expect(aws.deletions).toEqual([['A1']]);
+  });
+
+  it("keeps the message of a job whose row can't be written", async () => {
+    await using aws = await startAws();
+    const backend = createTestBackend();
+    const job = countJob(completeWithInput);
+    const event = createSqsEvent(...(await submitJobMessages(backend, job, 'A1', 'B2')));
+    const unreachable = String(backend.job('count', 'B2')['id']);
+    const commit = backend.store.commit.bind(backend.store);
+    vi.spyOn(backend.store, 'commit').mockImplementation((writes) =>
+      JSON.stringify(writes).includes(unreachable)
+        ? Promise.reject(unavailable('down', 'DynamoDB is down'))
+        : commit(writes),
+    );
+
+    await expect(createHandlerOn(job, backend)(event, context)).rejects.toMatchObject(unfinished);
+    expect(aws.deletions).toEqual([['A1']]);
+    expect(backend.job('count', 'A1')).toMatchObject({ status: 'succeeded' });
   });
 });
 
