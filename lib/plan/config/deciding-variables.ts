@@ -54,8 +54,9 @@ const usualValues: readonly string[] = [
 /**
  * The variables that we don't try. Lambda and lanekeeper set theirs in a function, so the deployment's own variables
  * don't have them. Node.js acts on its variables, and would create a folder for each value of `NODE_COMPILE_CACHE`.
+ * But `NODE_ENV`, and `NODE_CONFIG_ENV` of the package `config`, name a stage.
  */
-const providedNames = /^(AWS_|LAMBDA_|LANEKEEPER_|_|NODE_(?!ENV$))/;
+const providedNames = /^(AWS_|LAMBDA_|LANEKEEPER_|_|NODE_(?!(CONFIG_)?ENV$))/;
 
 /** The values that we try for a variable that isn't set, until the config accepts one. */
 const standIns: readonly string[] = ['true', '1024', 'https://stand-in.invalid'];
@@ -112,14 +113,16 @@ export function findVariableRules(
       findRulesOfUnset(unset, findEffects),
     ]);
     const rules = { ...ofSet, ...ofUnset };
-    const open = names.filter((name) => rules[name]?.allowsOtherValues);
+    const open = names.filter(
+      (name) => rules[name]?.allowsOtherValues && mayNameStage(environment[name]),
+    );
     const deciding = await findDecidingValues(open, findEffects);
     return mapValues(rules, (rule, name) => ({
       ...rule,
       // Without trials, we have to assume that each of these values would give another build.
-      refusedValues: usualValues.filter((value) =>
-        isRepeatable ? deciding.has(`${name}=${value}`) : value !== environment[name],
-      ),
+      refusedValues: isRepeatable
+        ? (deciding.get(name) ?? [])
+        : usualValues.filter((value) => value !== environment[name]),
     }));
   });
 }
@@ -213,18 +216,27 @@ async function findRulesOfUnset(
   return Object.fromEntries(names.map((name) => [name, createRule(name)]));
 }
 
-/** Returns `NAME=VALUE` for each of the `usualValues` that gives another build. */
+/** Whether a variable may name a stage. We skip URLs and long secrets, because each variable costs many trials. */
+const mayNameStage = (value = ''): boolean => /^[\w-]{0,24}$/.test(value);
+
+/**
+ * Returns the `usualValues` that give another build, by variable. We try each variable alone, because two changes can
+ * cancel each other out, as in `STAGE === 'prod' && !DRY_RUN`.
+ */
 async function findDecidingValues(
   names: readonly string[],
   findEffects: FindEffects,
-): Promise<ReadonlySet<string>> {
-  // A variable that can't be a plain word, such as a URL, would only multiply the trials.
-  const ofWord = await findEffects(names, () => 'word');
-  const candidates = names.filter((name) => ofWord.get(name) !== 'throws');
-  const deciding = new Set<string>();
-  await forEachConcurrently(usualValues, availableParallelism(), async (value) => {
-    for (const [name, effect] of await findEffects(candidates, () => value))
-      if (effect === 'changes') deciding.add(`${name}=${value}`);
-  });
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const deciding = new Map<string, readonly string[]>();
+  for (const name of names) {
+    const effects = new Map<string, Effect | undefined>();
+    await forEachConcurrently(usualValues, availableParallelism(), async (value) => {
+      effects.set(value, (await findEffects([name], () => value)).get(name));
+    });
+    // A value that makes the config throw counts too, because `prod` may require a secret that only the deployment has.
+    // But a variable that refuses every value is no stage name, and is a URL, for example.
+    const refusesAll = usualValues.every((value) => effects.get(value) === 'throws');
+    deciding.set(name, refusesAll ? [] : usualValues.filter((value) => effects.get(value)));
+  }
   return deciding;
 }

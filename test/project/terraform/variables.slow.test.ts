@@ -171,6 +171,27 @@ describe('a config that', { timeout: 120_000 }, () => {
 
   it.each([
     [
+      'also has a switch that turns it off',
+      'const { STAGE, DRY_RUN } = env; const isProd = STAGE === "prod" && !DRY_RUN;',
+    ],
+    [
+      'needs a secret only there',
+      'const isProd = env.STAGE === "prod"; if (isProd && !env.DSN) throw new Error("no DSN");',
+    ],
+    [
+      'accepts only some names',
+      'const isProd = z.string().regex(/^(prod|pr-\\d+)$/).parse(env.STAGE) === "prod";',
+    ],
+  ])('has a setting for prod, and %s, is refused for prod', async (_, code) => {
+    const settings = 'const settings = { memorySize: isProd ? 1024 : 512 };';
+    const { plan } = await build(`${code} ${settings}`, { STAGE: 'pr-12' });
+
+    expect(plan({ STAGE: 'prod' })).toMatch(/another stage/);
+    expect(plan({ STAGE: 'pr-13' })).toBe('');
+  });
+
+  it.each([
+    [
       'differs each time',
       'const settings = { memorySize: 512 + (process.pid % 9_000) }; globalThis.password = env.PASSWORD;',
     ],
