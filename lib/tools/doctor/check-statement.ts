@@ -17,6 +17,7 @@ import { formatCount } from '../operations/format.ts';
 import { parseFunctionName, readFunction } from './check-functions.ts';
 import type { DoctorContext } from './context.ts';
 import {
+  collectFindings,
   createFinding,
   type DoctorReport,
   type Finding,
@@ -83,8 +84,11 @@ async function checkStatements(
   const findings: Finding[] = [];
   for (const mapping of mappings) {
     const handler: Resource = { kind: 'function', id: mapping.FunctionArn ?? '', names: [] };
-    const { variables } = await readFunction(context, lambda, handler);
-    findings.push(...judgeStatement(mapping, variables));
+    const check = readFunction(context, lambda, handler).then(({ variables }) =>
+      judgeStatement(mapping, variables),
+    );
+    // An alias that we can't read must not hide the false statement of another.
+    findings.push(...(await collectFindings([check], 'warning')));
   }
   return findings;
 }
