@@ -131,7 +131,7 @@ function parseKinesisRecord(record: KinesisStreamRecord, id: string): StreamReco
     message: { id, key, sentAt, record },
     orderKey: key,
     position: sequenceNumber,
-    source: record.eventSourceARN,
+    source: record.eventSourceARN ?? '',
     parseBody: (parser) => parseBody(parser, decodeBody(data)),
   };
 }
