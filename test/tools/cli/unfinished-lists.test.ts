@@ -45,6 +45,8 @@ async function print(source: Source, line: string): Promise<string> {
 describe('a job that submits a list', () => {
   const commands = [
     'jobs show billing a',
+    'jobs retry billing a --dry-run',
+    'jobs retry billing --status failed',
     'jobs cancel billing a',
     'jobs cancel billing --status failed',
     'groups show billing ada',
@@ -78,6 +80,15 @@ describe('a job that submits a list', () => {
     const source = await fail(obstacle);
 
     for (const line of commands) expect(await print(source, line), line).toMatch(warning);
+  });
+
+  it('gets no advice to cancel it, which the guide forbids', async () => {
+    const source = await fail(takeKey('k21'));
+
+    expect(await print(source, 'jobs show billing a')).not.toContain('To give up on the job');
+    expect(await print(await fail(() => {}), 'jobs show billing a')).toContain(
+      'To give up on the job',
+    );
   });
 
   it('has the warning while it waits for a retry', async () => {
@@ -153,6 +164,25 @@ describe('a message whose handler submits a list', () => {
       expect(formatText(letters[0]?.warning ?? [])).toMatch(warning);
       expect(formatText(effects[0] ?? [])).toMatch(warning);
     });
+  });
+
+  it("has the advice only once in the console if it is part of the dead letter's error", async () => {
+    const runs = defineQueue({
+      name: 'runs',
+      schema: z.string(),
+      uses: [bill],
+      handle: async (_, { jobs }) => void (await jobs.submitMany(bill, bills)),
+    });
+    const operator = startOperator({ jobs: [bill], queues: [runs] });
+    await takeKey('k21')(operator);
+    await operator.local.queue(runs).send('may', { group: 'ada' });
+    await operator.settle();
+
+    const { value: letters } = await listDeadLetters(operator.source, 'runs');
+
+    expect(letters).toMatchObject([
+      { warning: undefined, reason: expect.stringContaining('#a-list-of-jobs-stops-halfway') },
+    ]);
   });
 
   it('keeps the warning until an attempt has finished the list', async () => {

@@ -209,7 +209,7 @@ describe('the sentence on a job', () => {
     const { sentence, offers } = await readJob({ ...source, catalog }, id);
 
     expect(toWords(sentence)).toContain(
-      'Your config no longer defines the job payout, so no worker can run it.',
+      "Your config doesn't define the job payout, so no worker can run it.",
     );
     const { jobs } = await readJobs({ ...source, catalog }, { name: 'payout' });
     expect(toWords(requireValue(jobs)[0]?.activity)).toContain('no worker can run it');

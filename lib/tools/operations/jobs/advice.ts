@@ -12,7 +12,7 @@ import { listSavedCalls, type SavedCall } from '../../../jobs/steps/forget-steps
 import { isQueuePaused } from '../queues/queues.ts';
 import type { Source } from '../source.ts';
 import { code, link, listPresent, say, type Text } from '../text.ts';
-import { warnOfUnfinishedJob } from '../unfinished-lists.ts';
+import { hasUnfinishedList, warnOfUnfinishedJob } from '../unfinished-lists.ts';
 import { nameFailure } from './phrases.ts';
 
 /** Says how to repair a failed job, with one item for each step or warning. Other jobs get at most a warning. */
@@ -57,6 +57,8 @@ function adviseOnRetry(job: JobRow, hasFailedChildren: boolean): readonly Text[]
     return [
       say`A retry skips the saved steps of a job, even if their work was undone. To repeat such work, use --from with the first undone step.`,
     ];
+  // The warning of an unfinished list points to another repair, and forbids a cancellation.
+  if (hasUnfinishedList(job)) return [];
   const skipping = calls.length > 0 && ' The retry skips the steps that the job has saved.';
   return [
     say`To let the job continue, fix the cause and retry it.${skipping}`,

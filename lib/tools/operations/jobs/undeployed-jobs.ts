@@ -40,13 +40,16 @@ async function checkName(source: JobSource, name: string): Promise<readonly Aler
   if (jobs.value.length === 0) return [];
   // One command can select only one of the two statuses. Once it has run, this alert suggests the other.
   const active = partitions[unfinishedPartitions.indexOf('run')];
-  const status = active && listItems(active).length > 0 ? 'active' : 'waiting';
+  const activeCount = active ? listItems(active).length : 0;
+  const status = activeCount > 0 ? 'active' : 'waiting';
+  const hasBoth = activeCount > 0 && activeCount < jobs.value.length;
+  const otherList = hasBoth && ' The waiting jobs are listed separately.';
   return [
     {
       kind: 'removed',
       name,
       title: say`${formatCount(jobs, `unfinished ${name} job`)} can't run, because ${name} is not deployed`,
-      detail: say`Add ${name} to this stack's config and deploy it, and ${pickVerb(jobs, 'the job continues', 'the jobs continue')}. If the work is not needed, or belongs to another stack, cancel it here. A job that still counts as running must be cancelled by its key, with ${code('--force')}.`,
+      detail: say`Add ${code(name)} to this stack's config and deploy it, and ${pickVerb(jobs, 'the job continues', 'the jobs continue')}. If the work is not needed, or belongs to another stack, cancel it in this stack. A job that still counts as running must be cancelled by its key, with ${code('--force')}.${otherList}`,
       link: { label: 'Show jobs', to: { kind: 'jobs', tab: status, name } },
       command: formatCommand(source, 'jobs list', [name], { status }),
     },

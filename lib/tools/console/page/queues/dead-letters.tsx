@@ -104,6 +104,9 @@ function DeadLetter({
         </>
       }
     >
+      <p>
+        Message id <code>{letter.id}</code>
+      </p>
       {letter.requestId && (
         <p>
           Request id <code>{letter.requestId}</code>
