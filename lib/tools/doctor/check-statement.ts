@@ -58,7 +58,10 @@ export async function checkAddedMappings(
   return findings.filter(({ code }) => code !== 'mapping-unknown');
 }
 
-/** We filter the account's mappings ourselves, so that we also find those of the functions' aliases and versions. */
+/**
+ * We filter the account's mappings ourselves, so that we also find those of the functions' aliases and versions. Lambda
+ * lists a deleted mapping for a while, and we leave it out.
+ */
 async function listMappings(
   { access }: DoctorContext,
   client: LambdaClient,
@@ -72,6 +75,7 @@ async function listMappings(
   const names = handlers.map(({ id }) => parseFunctionName(id));
   return pages
     .flatMap(({ EventSourceMappings = [] }) => EventSourceMappings)
+    .filter(({ State }) => State !== 'Deleting')
     .filter(({ FunctionArn = '' }) => names.includes(parseFunctionName(FunctionArn)));
 }
 

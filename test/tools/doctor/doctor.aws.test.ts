@@ -1,6 +1,5 @@
 import { EventBridgeClient, RemoveTargetsCommand } from '@aws-sdk/client-eventbridge';
 import {
-  CreateAliasCommand,
   DeleteEventSourceMappingCommand,
   GetFunctionConfigurationCommand,
   LambdaClient,
@@ -107,19 +106,19 @@ describe('the doctor', () => {
     });
   });
 
-  it('reports a false statement that only an alias of the function still makes', async () => {
+  // An alias takes the same path, but LocalStack's GetFunctionConfiguration can't resolve one.
+  it('reports a false statement that only an older version of the function still makes', async () => {
     const FunctionName = uniqueName();
     const lambda = new LambdaClient({});
     await createFunction(FunctionName, { LANEKEEPER_REPORTS_FAILURES: 'true' });
-    const { Version } = await lambda.send(new PublishVersionCommand({ FunctionName }));
-    const { AliasArn = '' } = await lambda.send(
-      new CreateAliasCommand({ FunctionName, Name: 'live', FunctionVersion: Version }),
+    const { FunctionArn: versionArn = '' } = await lambda.send(
+      new PublishVersionCommand({ FunctionName }),
     );
     const Environment = { Variables: { LANEKEEPER_REPORTS_FAILURES: 'false' } };
     await lambda.send(new UpdateFunctionConfigurationCommand({ FunctionName, Environment }));
     const createQueue = async () => readQueueArn(await createJobQueue());
     const own = await createMapping(FunctionName, await createQueue(), queueMappingSettings);
-    await createMapping(AliasArn, await createQueue(), {});
+    await createMapping(versionArn, await createQueue(), {});
     const expected = ['error mapping-partial-responses-off'];
 
     expect(await findCodes(withMapping('queue-orders', own))).toEqual(expected);
