@@ -20,7 +20,7 @@ services:
   # This image's name comes from MiniStack's page on PyPI.
   ministack:
     profiles: [ministack]
-    image: ministackorg/ministack:1.5.33
+    image: ministackorg/ministack:1.6.4
     ports: ["127.0.0.1:4566:4566"]
     environment:
       MINISTACK_HOST: 127.0.0.1

@@ -16,7 +16,7 @@ function checkPrerequisites(): void {
   // `docker info` fails if the client is installed but no engine runs.
   if (!canRunDocker('info') || !canRunDocker('compose', 'version'))
     exitWithError(
-      'Docker is not running, or `docker compose` is missing. `npm run localstack:host` and `npm run test:suite -- localstack adapters` need only Python 3.13.',
+      'Docker is not running, or `docker compose` is missing. `npm run localstack:host` and `npm run test:suite -- localstack adapters` need only Python 3.15.',
     );
 }
 

@@ -35,7 +35,6 @@ export async function startLocalStack(): Promise<Emulator> {
 async function startGateway(dynamodbEndpoint: string): Promise<Emulator> {
   const python = await ensureVenv({
     name: 'localstack',
-    pythonVersion: '3.13',
     requirements: join(import.meta.dirname, 'localstack.txt'),
     sources: {
       packages: ['crontab'],

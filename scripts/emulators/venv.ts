@@ -1,15 +1,12 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { showProgress } from '../process.ts';
 
 interface VenvSettings {
   readonly name: string;
-  /** For example `3.13`. @default the version of `python3` */
-  readonly pythonVersion?: string;
   /** The path of a requirements file, which must have hashes for every package. */
   readonly requirements: string;
   /** The packages that have no wheel, and the requirements file of the tools that build them. */
@@ -17,6 +14,11 @@ interface VenvSettings {
 }
 
 const run = promisify(execFile);
+
+const pythonVersion = readFileSync(
+  join(import.meta.dirname, '../../.python-version'),
+  'utf8',
+).trim();
 
 /**
  * Creates a virtual environment in `.venv`, unless one exists for these requirements. Returns the path of its Python.
@@ -46,11 +48,8 @@ function hashRequirements({ requirements, sources }: VenvSettings): string {
   return hash.digest('hex').slice(0, 12);
 }
 
-async function install(
-  folder: string,
-  { pythonVersion, requirements, sources }: VenvSettings,
-): Promise<void> {
-  await run(findPython(pythonVersion), ['-m', 'venv', folder]);
+async function install(folder: string, { requirements, sources }: VenvSettings): Promise<void> {
+  await run(findPython(), ['-m', 'venv', folder]);
   const python = join(folder, 'bin', 'python');
   const pipInstall = [
     '-m',
@@ -69,24 +68,13 @@ async function install(
   await run(python, [...pipInstall, '-r', requirements, ...buildOptions]);
 }
 
-/** Finds an interpreter on the PATH or in pyenv. */
-function findPython(version: string | undefined): string {
-  const python = listPythonCandidates(version).find((command) => {
-    const actualVersion = readPythonVersion(command);
-    return actualVersion !== undefined && (version === undefined || actualVersion === version);
-  });
+function findPython(): string {
+  const python = [`python${pythonVersion}`, 'python3'].find(
+    (command) => readPythonVersion(command) === pythonVersion,
+  );
   if (python === undefined)
-    throw new Error(`Python ${version ?? '3'} was not found. Install it and try again`);
+    throw new Error(`Python ${pythonVersion} was not found. Install it and try again`);
   return python;
-}
-
-function listPythonCandidates(version: string | undefined): readonly string[] {
-  if (version === undefined) return ['python3'];
-  const pyenvFolder = join(process.env['PYENV_ROOT'] ?? join(homedir(), '.pyenv'), 'versions');
-  const pyenvPythons = (existsSync(pyenvFolder) ? readdirSync(pyenvFolder) : [])
-    .filter((name) => name.startsWith(`${version}.`))
-    .map((name) => join(pyenvFolder, name, 'bin', 'python'));
-  return [`python${version}`, ...pyenvPythons, 'python3'];
 }
 
 /** Returns undefined if the command is missing, or is pyenv's shim for a version that isn't selected. */

@@ -11,9 +11,8 @@ import { storeContract } from '../support/contract/store.contract.ts';
 import { endpoint, pauseOnAws } from './support/real-aws.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 
-/** MiniStack 1.5.33 fails these cases. Without Docker, LocalStack uses it for DynamoDB. */
+/** MiniStack 1.6.4 fails these cases. Without Docker, LocalStack uses it for DynamoDB. */
 const miniStackDeviations = [
-  'creates no row for an update that writes no field',
   'refuses a sum that has more than 38 digits',
   'refuses to append to a number',
 ];

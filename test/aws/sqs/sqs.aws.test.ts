@@ -22,7 +22,7 @@ const sqs = new SQSClient({});
 
 /** The cases that each emulator is known to fail. They are expected to fail, so that a fixed emulator is noticed. */
 const deviations: Readonly<Record<string, readonly string[]>> = {
-  // 1.5.33 keeps a group locked when its first message becomes visible again, and has no limit of 12 hours.
+  // 1.6.4 keeps a group locked when its first message becomes visible again, and has no limit of 12 hours.
   ministack: [
     'redelivers the first message of a group without the hidden ones behind it',
     'refuses a timeout above 12 hours, and keeps the old one',
