@@ -48,6 +48,7 @@ export function createFunction(
   { stage, ...props }: nodejs.NodejsFunctionProps & { readonly stage: Stage },
 ): lambda.Function {
   return new nodejs.NodejsFunction(scope, id, {
+    // The sample is also deployed to LocalStack, which has no newer runtime.
     runtime: lambda.Runtime.NODEJS_24_X,
     timeout: Duration.seconds(29),
     memorySize: 512,

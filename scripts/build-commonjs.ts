@@ -2,7 +2,7 @@
  * The last step of `npm run build`: adds CommonJS to the declarations that the compiler wrote into dist/cjs.
  * Only tools such as Jest load these files. Node and bundlers get the ES modules even for `require`, so a process has one copy.
  */
-import { appendFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 
@@ -32,12 +32,6 @@ await build({
   plugins: [keepImports],
 });
 writeFileSync('dist/cjs/package.json', '{ "type": "commonjs", "sideEffects": false }\n');
-
-// Before Node 24, the sandbox of Jest 29 lacks the symbol that `await using` needs. This is Node's own value for it.
-appendFileSync(
-  'dist/cjs/local/index.js',
-  "Symbol.asyncDispose ??= Symbol.for('nodejs.asyncDispose');\n",
-);
 
 // Both formats share their declarations. With two sets, a job from an ES module would not fit a CommonJS stack.
 const entryPoints: Record<string, string | { default: string; require: string }> = JSON.parse(

@@ -8,7 +8,7 @@
  * Whenever this repository is npm's project, there is nothing to do, because `npm ci` needs no build and `npm pack` has
  * already built in `prepack`. If we can't tell, we build.
  *
- * This file is JavaScript because `npm ci --omit=dev` runs it without our own Node, and Node 20 can't run TypeScript.
+ * This file is JavaScript because it also runs inside `node_modules`, where Node.js refuses to strip types.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';

@@ -26,8 +26,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          # Trusted publishing needs npm 11.5.1 or later, which comes with Node 24.
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: npm run release:check
       # The install script of the package `node` downloads a binary that the lockfile does not cover.

@@ -44,11 +44,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends postgresql pgbouncer fonts-liberation
       - run: npm ci
       - run: ${{ matrix.command }}

@@ -1,7 +1,7 @@
 // An error that is thrown in a transaction rolls it back, together with the jobs that it has submitted.
 import { Logger } from '@aws-lambda-powertools/logger';
+import { handle } from '@hono/aws-lambda';
 import { Hono } from 'hono';
-import { handle } from 'hono/aws-lambda';
 import { HTTPException } from 'hono/http-exception';
 import type { PoolClient } from 'pg';
 import * as z from 'zod';

@@ -192,5 +192,4 @@ export interface ManualClock extends Clock {
  * `'timed-out'`, and `waiting` describes the remaining work.
  */
 type IdleResult =
-  | { readonly kind: 'idle' }
-  | { readonly kind: 'timed-out'; readonly waiting: readonly string[] };
+  { readonly kind: 'idle' } | { readonly kind: 'timed-out'; readonly waiting: readonly string[] };

@@ -38,7 +38,7 @@ function addHelperTypes(context: Context): void {
 
   const added = new Set<ts.Symbol>();
   // A helper type can mention further ones.
-  for (let count = -1; count < added.size; ) {
+  for (let count = -1; count < added.size;) {
     count = added.size;
     removeInternals(project);
     for (const reference of listBrokenReferences(project)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planDeadline } from '../../lib/batch/deadline.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
@@ -32,8 +32,8 @@ describe('a deadline', () => {
     },
   );
 
-  it('has its steps in order, and none after the end of the invocation', () => {
-    fc.assert(
+  it('has its steps in order, and none after the end of the invocation', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 1e9 }),
         fc.integer({ min: 1, max: 1e6 }),

@@ -1,5 +1,5 @@
 import type { DynamoDBRecord } from 'aws-lambda';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { isFailure } from '../../lib/core/failures/failure.ts';
 import type { Row } from '../../lib/core/ports/store.ts';
@@ -107,12 +107,12 @@ describe("DynamoDB's JSON format", () => {
     expect(marshall(row)).toEqual({ ...item, set: { NS: [N] } });
   });
 
-  it('preserves any row of JSON, bytes and large integers', () => {
+  it('preserves any row of JSON, bytes and large integers', async () => {
     const json = fc.jsonValue().map((value) => JSON.parse(JSON.stringify(value)));
     const large = fc.bigInt({ min: 2n ** 53n, max: 2n ** 120n });
     const value = fc.oneof(json.filter(survivesRoundTrip), large, fc.uint8Array());
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(fc.string(), value), (row) => {
         expect(unmarshall(marshall(row))).toEqual({ ...row });
       }),

@@ -1,5 +1,5 @@
 import type { Context, SQSRecord } from 'aws-lambda';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Backend, defineQueue } from 'lanekeeper';
 import { createHandler } from 'lanekeeper/aws';
 import { startLocal } from 'lanekeeper/local';

@@ -1,5 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import { hours, minutes, seconds, zero } from '../../lib/core/time.ts';
@@ -229,9 +229,9 @@ const commands = fc.commands(
 );
 
 describe('a FIFO queue under random commands', () => {
-  it('keeps the same messages, order and receive counts as a model of SQS', () => {
+  it('keeps the same messages, order and receive counts as a model of SQS', async () => {
     const totals = { deleted: 0, dead: 0, redelivered: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(commands, fc.nat({ max: 1_000 }), (sequence, seed) => {
         const model: Model = {
           groups: new Map(),

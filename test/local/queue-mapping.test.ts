@@ -1,5 +1,5 @@
 import type { SQSEvent, SQSRecord } from 'aws-lambda';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hours, minutes, seconds } from '../../lib/core/time.ts';
 import { QueueMapping, type QueueMappingSettings } from '../../lib/local/compute/queue-mapping.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { outageDelay, retryDelay } from '../../lib/batch/retries/delays.ts';
 import type { Random } from '../../lib/core/ports/clock.ts';
@@ -41,8 +41,8 @@ describe('the retry delay', () => {
     expect(outageDelayAtAge(zero, fixedRandom(0))).toBe(seconds(2));
   });
 
-  it('is an integer between 2 seconds and maxDelay', () => {
-    fc.assert(
+  it('is an integer between 2 seconds and maxDelay', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2_000 }),
         fc.integer({ min: 2_000, max: hours(12) }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   buildDeadLetter,
@@ -170,8 +170,8 @@ describe('a dead letter', () => {
     });
   });
 
-  it('has a reason of at most 2 KB in ASCII, whatever was thrown', () => {
-    fc.assert(
+  it('has a reason of at most 2 KB in ASCII, whatever was thrown', async () => {
+    await fc.assert(
       fc.property(repeatedText(300), repeatedText(15), (message, code) => {
         const deadLetter = buildDeadLetter(createMessage(), permanent(code, message), now);
         const text = String(deadLetter.attributes?.['lanekeeper'] ?? '');

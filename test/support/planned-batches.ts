@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { minutes, type QueueContext } from 'lanekeeper';
 
 type Answer = ReturnType<QueueContext['retryLater']>;

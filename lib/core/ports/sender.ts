@@ -115,8 +115,7 @@ export const maxAttributes = 10;
  * `refused`.
  */
 export type SendResult =
-  | { readonly kind: 'sent' }
-  | { readonly kind: 'outage' | 'refused'; readonly reason: string };
+  { readonly kind: 'sent' } | { readonly kind: 'outage' | 'refused'; readonly reason: string };
 
 /**
  * Checks the arguments of {@link Sender.send}.

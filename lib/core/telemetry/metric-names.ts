@@ -22,14 +22,7 @@ export const metricsNamespace = 'lanekeeper';
  *   events, or the timer, which wakes waiting jobs. It also counts the reports of unfinished jobs that aren't deployed.
  */
 export type MetricName =
-  | 'succeeded'
-  | 'failed'
-  | 'retried'
-  | 'faults'
-  | 'blocked'
-  | 'ran'
-  | 'events-late'
-  | 'engine-late';
+  'succeeded' | 'failed' | 'retried' | 'faults' | 'blocked' | 'ran' | 'events-late' | 'engine-late';
 
 /** The metrics that are counted separately for each name. They have the dimensions `construct` and `name`. */
 export const metricsByName: readonly MetricName[] = [

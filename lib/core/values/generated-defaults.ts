@@ -60,7 +60,7 @@ function findPathsToDefaults(root: AnySchema): ReadonlyMap<AnySchema, SchemaShap
   // The inner schemas come first, so that one pass finds everything unless a schema is shared or recursive.
   const all = [...describeAll(root)].reverse();
   const found = new Map<AnySchema, SchemaShape>();
-  for (let size = -1; size < found.size; ) {
+  for (let size = -1; size < found.size;) {
     size = found.size;
     for (const [schema, shape] of all)
       if (shape.kind === 'default' || listParts(shape).some((part) => found.has(part)))

@@ -28,10 +28,11 @@ export function resolveBundling(
     sourceMap: true,
     // Stack traces need only files and lines. The sources would be over half of a worker's zip file.
     sourcesContent: false,
+    // On LocalStack, the function runs on Node.js 24.
     target: 'node24',
     mainFields: ['module', 'main'],
     // Lambda provides the AWS SDK, so we leave it out. In new projects, CDK's default also leaves out `@smithy/*`, but
-    // functions on Node 24 can't find those packages in Lambda:
+    // functions can't find those packages in Lambda:
     // https://github.com/aws/aws-cdk/issues/33099
     externalModules: bundling.bundleAwsSDK ? [] : ['@aws-sdk/*'],
     ...bundling,

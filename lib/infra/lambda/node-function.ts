@@ -21,7 +21,7 @@ import type { PlannedFunction } from '../../plan/plan.ts';
 import { acknowledgeRule, acknowledgeWildcard, grantVpcAccess } from '../access/grants.ts';
 import { grantFormerKeys } from '../access/keys.ts';
 import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
-import { adaptBundling } from '../emulator.ts';
+import { adaptBundling, chooseRuntime } from '../emulator.ts';
 import { type FunctionOptions, mergeEnvironments, mergeOptions } from '../function-options.ts';
 import type { FunctionSize, LanekeeperProps, QueueOptions, SharedProps } from '../props.ts';
 import { resolveBundling, warnOfNativePackages } from './bundling.ts';
@@ -44,7 +44,7 @@ export interface FunctionProps
 }
 
 /**
- * Creates a function on Node 24, with its log group and its role. The log group is created in `logScope`, so that it
+ * Creates a function, with its log group and its role. The log group is created in `logScope`, so that it
  * can stay in the main stack when the function is in a nested stack.
  */
 export function createFunction(
@@ -79,8 +79,7 @@ export function createFunction(
     memorySize: props.memorySize ?? 512,
     role,
     logGroup,
-    // The oldest CDK that lanekeeper supports has no `Runtime.NODEJS_24_X`.
-    runtime: new lambda.Runtime('nodejs24.x', lambda.RuntimeFamily.NODEJS),
+    runtime: chooseRuntime(),
     tracing: tracing ? lambda.Tracing.ACTIVE : lambda.Tracing.DISABLED,
     environment: mergeEnvironments(sourceMaps, options.environment),
     bundling,

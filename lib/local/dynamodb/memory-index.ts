@@ -66,7 +66,7 @@ export class MemoryIndex {
   *query(query: RowQuery): Generator<Row> {
     const { limit = Number.POSITIVE_INFINITY, pageSize = limit } = query;
     let after: Entry | undefined;
-    for (let remaining = limit; remaining > 0; ) {
+    for (let remaining = limit; remaining > 0;) {
       const page = this.#readPage(query, Math.min(pageSize, remaining), after);
       yield* page.rows;
       if (page.last === undefined) return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { jobIndexes } from '../../../lib/core/stored/names.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';

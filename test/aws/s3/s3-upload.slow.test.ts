@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
 import { partSize, splitIntoParts } from '../../../lib/aws/s3/s3-upload.ts';

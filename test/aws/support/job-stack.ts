@@ -35,7 +35,7 @@ export async function createJobStack(jobs: readonly Job[]) {
     /** Gives the job messages to a worker until the queue is empty. */
     async runJobMessages(): Promise<void> {
       const handler = createHandlerOn(jobs, stopClock(backend));
-      for (let Records = await receiveJobMessages(); Records.length > 0; ) {
+      for (let Records = await receiveJobMessages(); Records.length > 0;) {
         const { batchItemFailures } = await handler({ Records }, context);
         if (batchItemFailures.length > 0) throw new Error('the worker has returned a job message');
         await source.delete(Records);

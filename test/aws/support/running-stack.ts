@@ -120,7 +120,7 @@ function withShortPolls(receiver: Receiver): Receiver {
 async function runRelay(backend: Backend, stream: StreamSource, signal: AbortSignal) {
   const relay = relayHandler(backend);
   const readShard = async (id: string) => {
-    for (let iterator = await stream.getIterator(id); iterator && !signal.aborted; ) {
+    for (let iterator = await stream.getIterator(id); iterator && !signal.aborted;) {
       const page = await stream.read(iterator);
       const Records = page.records.filter(needsRelay);
       await (Records.length > 0 ? relay({ Records }, context) : sleep(pollInterval));

@@ -1,5 +1,5 @@
 import type { MSKEvent } from 'aws-lambda';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { streamHandler } from '../../../lib/batch/streams/stream-handler.ts';
 import { withPorts } from '../../../lib/core/invocation/context-ports.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { GroupId } from '../../../lib/core/ids.ts';
 import type { OutgoingMessage, SendResult } from '../../../lib/core/ports/sender.ts';
@@ -115,12 +115,14 @@ describe('publishing', () => {
 
   it('keeps the order of each job’s events and accounts for every one, whatever fails', async () => {
     const anyCounts = fc.array(fc.nat({ max: 5 }), { maxLength: 15 });
-    const anyResults = fc.infiniteStream(fc.constantFrom(sent, sent, outage, refused));
+    const anyResults = fc.iterator(fc.constantFrom(sent, sent, outage, refused), {
+      minLength: Number.POSITIVE_INFINITY,
+    });
     await fc.assert(
       fc.asyncProperty(anyCounts, anyResults, async (counts, results) => {
         const accepted: { key: string; sequence: number }[] = [];
         const { backend, send } = open(({ body }) => {
-          const result: SendResult = results.next().value;
+          const result = results.next().value as SendResult;
           if (result.kind === 'sent') accepted.push(JSON.parse(body));
           return result;
         });

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { getShard } from '../../../lib/core/stored/index-keys.ts';
 import { createJobId } from '../../../lib/core/stored/job-keys.ts';
@@ -19,8 +19,8 @@ describe('the id of a job', () => {
     expect(createJobId('export', 'a')).not.toBe(createJobId('import', 'a'));
   });
 
-  it('is safe in S3 keys and deduplication ids, whatever the job key contains', () => {
-    fc.assert(
+  it('is safe in S3 keys and deduplication ids, whatever the job key contains', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (key) => {
         expect(createJobId('export', key)).toMatch(/^export-[0-9a-f]{32}$/);
       }),

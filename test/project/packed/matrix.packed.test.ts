@@ -89,6 +89,33 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
         await dev.waitForOutput(/download +a succeeded/);
       });
 
+    if (setup === oldest)
+      it("runs a queue's handler and a job on Node.js 22.16, because a user's own function may have that runtime", async () => {
+        project.writeFile('../lambda-node/package.json', { allowScripts: { node: true } });
+        await project.shell('cd ../lambda-node && npm install node@22.16.0');
+        project.writeFile(
+          'old-runtime.mjs',
+          `import { defineJob, defineQueue } from 'lanekeeper';
+          import { startLocal } from 'lanekeeper/local';
+          import * as z from 'zod';
+          const double = defineJob({ name: 'double', input: z.number(), run: (job) => job.step('double', () => job.input * 2) });
+          const numbers = defineQueue({
+            name: 'numbers',
+            schema: z.number(),
+            uses: [double],
+            handle: async ({ body }, { jobs }) => void (await jobs.submit(double, { key: 'a', input: body })),
+          });
+          const local = await startLocal({ jobs: [double], queues: [numbers] });
+          await local.queue(numbers).send(21, { group: 'a' });
+          await local.runUntilIdle();
+          console.log(process.version, (await local.jobs.get(double, 'a')).output);`,
+        );
+
+        expect(
+          await project.shell('../lambda-node/node_modules/.bin/node old-runtime.mjs'),
+        ).toContain('v22.16.0 42');
+      });
+
     // Old versions of the SDK and the CDK silently ignore fields that they don't know. Only their types reveal them.
     if (setup === oldest)
       it('has every API and field that the sources of lanekeeper use', async () => {
@@ -103,12 +130,7 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
           include: folders,
         });
 
-        await project.run(
-          process.execPath,
-          resolve('node_modules/typescript/bin/tsc'),
-          '-p',
-          'sources',
-        );
+        await project.run(resolve('node_modules/.bin/tsc'), '-p', 'sources');
       });
   },
 );

@@ -129,7 +129,7 @@ export class TempProject {
     return (await this.runAsLambda(code)).trim().split('\n');
   }
 
-  /** Runs a script beside a copy of `cdk.out`. As on Lambda, it has Node 24 and no packages but the AWS SDK. */
+  /** Runs a script beside a copy of `cdk.out`. As on Lambda, it has no packages but the AWS SDK. */
   runAsLambda(code: string): Promise<string> {
     const folder = mkdtempSync(join(this.#parent, 'lambda-'));
     cpSync(join(this.folder, 'cdk.out'), join(folder, 'cdk.out'), { recursive: true });

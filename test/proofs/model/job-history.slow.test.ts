@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hours, minutes, seconds } from '../../../lib/index.ts';
 import type { OperatorAction } from '../../../lib/jobs/client/operator-actions.ts';
@@ -93,7 +93,7 @@ describe('a random history of a job', () => {
 
   it('covers the results of claims, writes and operator actions', async () => {
     const results = new Set<string>();
-    for (const script of fc.sample(scripts, { numRuns: 500, seed: 7 }))
+    for (const script of await fc.sample(scripts, { numRuns: 500, seed: 7 }))
       for (const result of (await playHistory(...script)).results) results.add(result);
 
     expect([...results].sort()).toEqual([

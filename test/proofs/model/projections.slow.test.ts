@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Envelope } from '../../../lib/core/cloud-event.ts';
 import type { Store } from '../../../lib/core/ports/store.ts';
@@ -135,8 +135,9 @@ describe('two handlers at once', () => {
   }, 60_000);
 
   it('count each event exactly once if requests and responses get lost', async () => {
-    const lossStream = fc.infiniteStream(
+    const lossStream = fc.iterator(
       fc.constantFrom('arrives', 'response-lost', 'request-lost', 'arrives'),
+      { minLength: Number.POSITIVE_INFINITY },
     );
     await fc.assert(
       fc.asyncProperty(lossStream, parts, async (losses, [left, right]) => {

@@ -7,14 +7,14 @@ function runOnNode(version: string) {
   return spawnCli(['--version'], { env }).result;
 }
 
-it.each(['20.19', '22.15'])('refuses to run on Node.js %s', async (version) => {
+it.each(['22.16', '25.9'])('refuses to run on Node.js %s', async (version) => {
   expect(await runOnNode(`${version}.0`)).toEqual({
     code: 1,
     stdout: '',
-    stderr: `lanekeeper needs Node.js 22.16 or later, but this is ${version}\n`,
+    stderr: `lanekeeper needs Node.js 26 or later, but this is ${version}.0\n`,
   });
 });
 
-it.each(['22.16', '24.0'])('runs on Node.js %s', async (version) => {
+it.each(['26.0', '27.0'])('runs on Node.js %s', async (version) => {
   expect(await runOnNode(`${version}.0`)).toMatchObject({ code: 0, stderr: '' });
 });

@@ -13,7 +13,7 @@ resource "aws_lambda_function" "this" {
   filename         = data.archive_file.code.output_path
   source_code_hash = data.archive_file.code.output_base64sha256
   handler          = "index.handler"
-  runtime          = "nodejs24.x"
+  runtime          = "nodejs24.x" # Version 6.46 of the AWS provider refuses nodejs26.x.
   timeout          = var.timeout
   memory_size      = var.memory_size
 

@@ -65,6 +65,9 @@ function listStarterFiles(): readonly string[] {
 function pinVersions(versions: Readonly<Record<string, string>> = {}): Record<string, string> {
   const tested = readOwnManifest().devDependencies;
   return Object.fromEntries(
-    Object.entries(versions).map(([name, version]) => [name, tested[name] ?? version]),
+    Object.entries(versions).map(([name, version]) => [
+      name,
+      version === '*' ? (tested[name] ?? version) : version,
+    ]),
   );
 }

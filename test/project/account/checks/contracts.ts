@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { JsonTestResults } from 'vitest/reporters';
+import type { JsonTestResults } from 'vitest/node';
 import { type Assumption, isTimeout } from '../assumption.ts';
 import { isDenial, isOnEmulator } from '../clients.ts';
 import type { Context } from '../context.ts';

@@ -14,7 +14,7 @@ export const functions: readonly Assumption[] = [
   {
     id: 'cold-start',
     claim:
-      "A worker's bundled code starts on Lambda's Node.js 24 runtime, and finds the AWS SDK there",
+      "A worker's bundled code starts on Lambda's Node.js 26 runtime, and finds the AWS SDK there",
     source: 'Lambda developer guide, "Runtime-included SDK versions"',
     code: 'lib/infra/lambda/bundling.ts',
     method: 'Invokes a new worker with an empty batch, and reports its cold start',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { permanent, seconds } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';

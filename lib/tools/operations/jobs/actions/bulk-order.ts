@@ -77,7 +77,7 @@ function findFamilies(jobs: readonly JobRow[]) {
       // We stop at a job that we have already seen, because the chain of parents can form a cycle. That can happen if a
       // job has expired, and its key was then used again for one of its descendants.
       const chain = new Set<JobId>();
-      for (let next: JobId | undefined = id; next && parents.has(next) && !chain.has(next); ) {
+      for (let next: JobId | undefined = id; next && parents.has(next) && !chain.has(next);) {
         chain.add(next);
         next = parents.get(next);
       }
