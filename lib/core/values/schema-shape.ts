@@ -5,7 +5,7 @@
  */
 
 import { type Fields, toFields } from './fields.ts';
-import { runSchema, type Schema } from './schema.ts';
+import { isSchema, runSchema, type Schema } from './schema.ts';
 
 export type AnySchema = Schema<unknown, unknown>;
 
@@ -197,8 +197,10 @@ function describeArkType(node: Fields): SchemaShape {
   if (node['kind'] === 'union') return describeMembers('union', node['branches']);
   if (node['kind'] === 'alias') return describeWrapper(node['resolution']);
   if (node['kind'] !== 'morph') return describeArkStructure(toFields(node['structure']));
-  const input = toFields(node['inner'])['in'];
-  return input ? describeWrapper(input, 'after') : opaque;
+  // ArkType 2 keeps a transform's input in `in`, whereas ArkType 3 makes it the first of the `morphs`.
+  const { in: ownInput, morphs } = toFields(node['inner']);
+  const input = ownInput ?? toFields(morphs)[0];
+  return isSchema(input) ? describeWrapper(input, 'after') : opaque;
 }
 
 function describeArkStructure({ sequence, props, index }: Fields): SchemaShape {

@@ -1,4 +1,5 @@
 import { type } from 'arktype';
+import { type as type2 } from 'arktype-2';
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
@@ -182,6 +183,7 @@ export function schemaWritesContract(
       ['a loose row', Payee.omit({ iban: true }).loose().transform(decrypt), undefined, payee, iban],
       ['a preprocessor', z.preprocess(decrypt, Payee), undefined, payee, iban],
       ['Valibot', v.pipe(v.object({ id: v.string(), sealed: v.string(), iban: v.optional(v.string()) }), v.transform((row) => decrypt(row))), undefined, payee, iban],
+      ['ArkType 2', type2({ id: 'string', sealed: 'string', 'iban?': 'string' }).pipe(decrypt), undefined, payee, iban],
       ['ArkType', type({ id: 'string', sealed: 'string', 'iban?': 'string' }).pipe(decrypt), undefined, payee, iban],
     ])("refuse a put that would store a transform's fallback, with %s", expectRefusal);
 
