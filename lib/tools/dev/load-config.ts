@@ -95,10 +95,7 @@ function findTsx(file: URL): string | undefined {
   }
 }
 
-/**
- * Node runs TypeScript only from 22.18 on, and not with enums, decorators, `import` in CommonJS, or paths without
- * `.ts`.
- */
+/** Node can't run TypeScript with enums, decorators, `import` in CommonJS, or paths without `.ts`. */
 function mayNeedCompiler(error: Error): boolean {
   const codes =
     /^ERR_(UNKNOWN_FILE_EXTENSION|MODULE_NOT_FOUND|UNSUPPORTED_(DIR_IMPORT|TYPESCRIPT_SYNTAX))$/;

@@ -64,7 +64,7 @@ export const confirmations: Readonly<Record<string, readonly string[]>> = {
 export const caveats: Readonly<Record<string, string>> = {
   'metric-math': 'That test covers only gaps in a metric, and not a metric that has no data at all',
   'hard-timeout':
-    'That test confirms only a part of this: Lambda never reuses a process that has timed out. It does not show when the code stops, and it ran on Node.js 22 instead of 24',
+    'That test confirms only a part of this: Lambda never reuses a process that has timed out. It does not show when the code stops, and it ran on Node.js 22 instead of 26',
   'receive-count': 'That test used a standard queue instead of a FIFO queue',
   'undelivered-events': 'That test used a standard topic instead of a FIFO topic',
 };

@@ -104,7 +104,7 @@ export class Runtime {
         ...env,
         _HANDLER: 'index.handler',
         LAMBDA_TASK_ROOT: folder,
-        AWS_EXECUTION_ENV: 'AWS_Lambda_nodejs24.x',
+        AWS_EXECUTION_ENV: 'AWS_Lambda_nodejs26.x',
         AWS_LAMBDA_LOG_FORMAT: 'JSON',
         AWS_LAMBDA_LOG_GROUP_NAME: 'group',
         AWS_LAMBDA_LOG_STREAM_NAME: 'stream',
