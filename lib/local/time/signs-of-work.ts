@@ -10,6 +10,7 @@
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { type Duration, milliseconds } from '../../core/time.ts';
+import { listHiddenFileRequests } from './hidden-file-requests.ts';
 import { hostTimers } from './host-timers.ts';
 
 /** If Node's thread pool has used more CPU time than this, we assume that a handler is waiting for the pool. */
@@ -69,7 +70,8 @@ export function countFilesAndSockets(): number {
  * a server's connections, and not for the server itself.
  */
 export function listActiveResources(): readonly string[] {
-  return process.getActiveResourcesInfo().filter((kind) => kind !== 'TCPServerWrap');
+  const resources = [...process.getActiveResourcesInfo(), ...listHiddenFileRequests()];
+  return resources.filter((kind) => kind !== 'TCPServerWrap');
 }
 
 /**
@@ -86,5 +88,5 @@ export function countTimersOfJest(): number {
 /** Whether the process is waiting for the file system or a DNS lookup. Such requests always end by themselves. */
 export function hasPendingIo(): boolean {
   // Node.js gives these requests names such as `FSReqCallback` and `GetAddrInfoReqWrap`.
-  return process.getActiveResourcesInfo().some((kind) => kind.includes('Req'));
+  return listActiveResources().some((kind) => kind.includes('Req'));
 }
