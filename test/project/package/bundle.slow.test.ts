@@ -152,8 +152,8 @@ describe('the bundle', () => {
 
     expect(folders).toEqual(['batch', 'batch/streams', ...foldersOfCore]);
     expect(packages).toEqual(['canonicalize']);
-    // Aggregated records have an MD5 checksum. The bundler adds the second import for a CommonJS package.
-    expect(imports).toEqual(['node:crypto', 'node:module']);
+    // Aggregated records have an MD5 checksum.
+    expect(imports).toEqual(['node:crypto']);
   });
 
   it('of a job handler contains no package except canonicalize', async () => {
@@ -163,13 +163,7 @@ describe('the bundle', () => {
 
     expect(listLayers(folders)).not.toContain('local');
     expect(packages).toEqual(['canonicalize']);
-    expect(imports).toEqual([
-      'node:async_hooks',
-      'node:crypto',
-      'node:module',
-      'node:stream',
-      'node:util',
-    ]);
+    expect(imports).toEqual(['node:async_hooks', 'node:crypto', 'node:stream', 'node:util']);
   });
 
   it('of a job handler on AWS imports the SDK at run time', async () => {

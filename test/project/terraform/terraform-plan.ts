@@ -259,7 +259,9 @@ function convertMapping(mapping: Untyped): object {
 
 function convertFunction(handler: Untyped): object {
   return {
-    ...pick(handler, 'role handler runtime timeout memory_size reserved_concurrent_executions'),
+    ...pick(handler, 'role handler timeout memory_size reserved_concurrent_executions'),
+    // This is the one known difference from the CDK, because version 6.46 of the provider refuses Node.js 26.
+    Runtime: handler.runtime === 'nodejs24.x' ? 'nodejs26.x' : handler.runtime,
     Environment: pickBlock(handler.environment, 'variables'),
     LoggingConfig: pickBlock(handler.logging_config, 'log_group'),
   };
