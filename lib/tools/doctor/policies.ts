@@ -1,4 +1,7 @@
+import { sha256 } from '../../core/ids.ts';
+
 interface Statement {
+  readonly Sid?: string;
   readonly Effect: string;
   readonly Principal?: unknown;
   readonly Action?: string | readonly string[];
@@ -27,6 +30,8 @@ export function addDelivery(policy: string | undefined, delivery: Delivery): str
   const document = parsePolicy(policy);
   const operator = delivery.sourceArn.includes('*') ? 'ArnLike' : 'ArnEquals';
   const statement: Statement = {
+    // SNS refuses a policy in which two statements have the same id, or none.
+    Sid: `Lanekeeper${sha256(delivery.sourceArn).slice(0, 8)}`,
     Effect: 'Allow',
     Principal: { Service: `${delivery.service}.amazonaws.com` },
     Action: delivery.action,
