@@ -66,6 +66,7 @@ export const importVpc = (stack: Stack, id: string): ec2.IVpc =>
 export function createExistingStack(
   app: App,
   tableStreamArn = arn('dynamodb', 'table/shop/stream/2026-01-01T00:00:00.000'),
+  encryptionKeyArn = keyArn,
 ) {
   const stack = new Stack(app, 'Test', { env });
   const importRole = (name: string) => iam.Role.fromRoleName(stack, name, name);
@@ -86,7 +87,7 @@ export function createExistingStack(
       topicArn: arn('sns', 'shop.fifo'),
       keyArn: arn('kms', 'key/topic'),
     }),
-    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', keyArn),
+    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', encryptionKeyArn),
     eventBus: events.EventBus.fromEventBusName(stack, 'Bus', 'shop'),
   });
   new QueueFunction(stack, 'Orders', {
@@ -116,11 +117,11 @@ export const createRole = (stack: Stack, id: string, service = 'lambda'): iam.Ro
   new iam.Role(stack, id, { assumedBy: new iam.ServicePrincipal(`${service}.amazonaws.com`) });
 
 /** The stack whose jobs the callers look up. */
-export function createOwnerStack(app: App): Stack {
+export function createOwnerStack(app: App, encryptionKeyArn = keyArn): Stack {
   const stack = new Stack(app, 'Jobs', { env });
   createRunnableLanekeeper(stack, {
     parameterName,
-    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', keyArn),
+    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', encryptionKeyArn),
     monitoring: false,
   });
   return stack;
@@ -132,7 +133,7 @@ export function createCallersStack(app: App) {
   const jobs = Lanekeeper.fromLookup(stack, 'Jobs', { parameterName });
   const api = new nodejs.NodejsFunction(stack, 'Api', {
     role: createRole(stack, 'ApiRole'),
-    runtime: lambda.Runtime.NODEJS_24_X,
+    runtime: lambda.Runtime.NODEJS_26_X,
     entry: getEntry('api'),
     timeout: Duration.minutes(2),
   });

@@ -10,7 +10,7 @@ const listed = 'The tests in test/aws list these cases as expected failures';
 const onlyAllowed = /^Wrong: (?!.* is denied)/;
 
 const common: Differences = {
-  store: [/^3 of \d+ tests fail/, listed],
+  store: [/^2 of \d+ tests fail/, listed],
   'leading-keys': [onlyAllowed, noIam],
   'index-keys': [onlyAllowed, noIam],
   'shared-queue-policy': [onlyAllowed, noIam],

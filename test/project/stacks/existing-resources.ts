@@ -63,3 +63,9 @@ function describeTopicAccess(queue: string): object {
     Properties: { Queues: [{ Ref: queue }], PolicyDocument: { Statement: [statement] } },
   };
 }
+
+/** Returns the ARN of a new KMS key. The emulator refuses messages for a queue whose key doesn't exist. */
+export async function createKey(account: Account): Promise<string> {
+  await account.create('Keys', { CompanyKey: { Type: 'AWS::KMS::Key' } });
+  return arn('kms', `key/${account.physicalIds.get('CompanyKey')}`);
+}

@@ -23,7 +23,7 @@ import {
 import { createManyJobsStack } from '../../infra/many-jobs.ts';
 import { listAccessRules, toFunctionId } from './access-rules.ts';
 import { Account, patiently, readParameter } from './account.ts';
-import { createExistingResources, describeRole } from './existing-resources.ts';
+import { createExistingResources, createKey, describeRole } from './existing-resources.ts';
 import { archive, copy, longText, numberedJobs } from './functions/jobs.ts';
 
 type TextJob = Job<string, string>;
@@ -43,7 +43,9 @@ const scenarios: readonly Scenario[] = [
     functionCount: 8,
     async start(account) {
       const streamArn = await createExistingResources(account);
-      await account.deploy(createExistingStack(account.createApp(), streamArn).stack);
+      await account.deploy(
+        createExistingStack(account.createApp(), streamArn, await createKey(account)).stack,
+      );
       await submit(account, copy);
       await processOrder(account);
       return [copy, archive];
@@ -67,7 +69,7 @@ const scenarios: readonly Scenario[] = [
     functionCount: 7,
     async start(account) {
       await account.create('Company', { Legacy: describeRole('legacy') });
-      await account.deploy(createOwnerStack(account.createApp()));
+      await account.deploy(createOwnerStack(account.createApp(), await createKey(account)));
       const context = { [parameterContextKey]: await readParameter(parameterName) };
       await account.deploy(createCallersStack(account.createApp(context)).stack);
       await account.invoke('Api', JSON.stringify(request));

@@ -4,6 +4,7 @@ import { S3 } from '@aws-sdk/client-s3';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   createDeployment,
+  createJobQueue,
   createMapping,
   createStack,
   queueMappingSettings,
@@ -183,14 +184,16 @@ describe('lanekeeper doctor for a stack', () => {
   });
 
   it('finds the resources in the variables, prints an error as JSON, and exits with 1', async () => {
-    const source = await readQueueArn(deployment.settings.targets?.['job-count'] ?? '');
-    const id = await createMapping(deployment.name, source, {
+    // A function may have only one mapping for each queue.
+    const queue = await createJobQueue();
+    const targets = { ...deployment.settings.targets, 'job-count': queue };
+    const id = await createMapping(deployment.name, await readQueueArn(queue), {
       ...queueMappingSettings,
       Enabled: false,
     });
 
     const result = await doctor(['--json'], {
-      ...deploymentEnv(deployment.settings),
+      ...deploymentEnv({ ...deployment.settings, targets }),
       LANEKEEPER_MAPPINGS: JSON.stringify({
         ...deployment.settings.mappings,
         'job-count': id,

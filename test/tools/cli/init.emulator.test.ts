@@ -131,6 +131,8 @@ describe('lanekeeper init', () => {
       ...ownPackage.dependencies,
       ...ownPackage.devDependencies,
       lanekeeper: url,
+      // We run this version as `tsc`.
+      typescript: ownPackage.devDependencies['@typescript/native']?.replace('npm:typescript@', ''),
       // Only test/project/packed runs tsx, and it installs the starter's version.
       tsx: devDependencies['tsx'],
     };

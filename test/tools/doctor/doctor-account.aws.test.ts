@@ -62,6 +62,7 @@ describe('the doctor’s check of an alarm topic', () => {
   });
   const publish = { Action: 'sns:Publish', Resource: '*' };
   const requireTls = {
+    Sid: 'RequireTls',
     ...publish,
     Effect: 'Deny',
     Principal: '*',
