@@ -5,27 +5,33 @@
 
 import { createHook } from 'node:async_hooks';
 
-// The list of active resources belongs to the whole process, so all local environments share this addition to it.
-const pendingIds = new Set<number>();
-
-const forget = (id: number): void => void pendingIds.delete(id);
-
-const hook = createHook({
-  init(id, type) {
-    if (type === 'FSREQCALLBACK') pendingIds.add(id);
-  },
-  before: forget,
-  // A request that throws before it is sent never gets its callback.
-  destroy: forget,
-  // Tracking promises would slow down every `await` in the process.
-  trackPromises: false,
-});
-
 /**
  * Returns one entry for each pending request, under the name that Node.js gives to other file requests. It knows only
  * the requests that have begun since its first call.
+ *
+ * The requests are on `globalThis`, because they belong to the whole process, as Node's own list does. One hook then
+ * serves all local environments, and both the ES modules and the CommonJS build.
  */
 export function listHiddenFileRequests(): readonly string[] {
-  hook.enable();
-  return Array.from(pendingIds, () => 'FSReqCallback');
+  const field = Symbol.for('lanekeeper.fileRequests');
+  const globals: object & { [field]?: ReadonlySet<number> } = globalThis;
+  globals[field] ??= trackFileRequests();
+  return Array.from(globals[field], () => 'FSReqCallback');
+}
+
+/** Returns a set that always holds the ids of the pending requests. */
+function trackFileRequests(): ReadonlySet<number> {
+  const pendingIds = new Set<number>();
+  const forget = (id: number): void => void pendingIds.delete(id);
+  createHook({
+    init(id, type) {
+      if (type === 'FSREQCALLBACK') pendingIds.add(id);
+    },
+    before: forget,
+    // A request that throws before it is sent never gets its callback.
+    destroy: forget,
+    // Tracking promises would slow down every `await` in the process.
+    trackPromises: false,
+  }).enable();
+  return pendingIds;
 }
