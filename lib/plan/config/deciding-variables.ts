@@ -116,7 +116,11 @@ export function findVariableRules(
     const open = names.filter(
       (name) => rules[name]?.allowsOtherValues && mayNameStage(environment[name]),
     );
-    const deciding = await findDecidingValues(open, findEffects);
+    const used = isRepeatable ? await findUsedNames(open, environment, trials) : [];
+    // We try each used variable alone, because two changes can cancel each other out, as in `STAGE === 'prod' &&
+    // !DRY_RUN`. The others share their trials, so that a shell with many variables doesn't slow the build.
+    const groups = [...used.map((name) => [name]), open.filter((name) => !used.includes(name))];
+    const deciding = await findDecidingValues(groups, findEffects);
     return mapValues(rules, (rule, name) => ({
       ...rule,
       // Without trials, we have to assume that each of these values would give another build.
@@ -220,23 +224,40 @@ async function findRulesOfUnset(
 const mayNameStage = (value = ''): boolean => /^[\w-]{0,24}$/.test(value);
 
 /**
- * Returns the `usualValues` that give another build, by variable. We try each variable alone, because two changes can
- * cancel each other out, as in `STAGE === 'prod' && !DRY_RUN`.
+ * Returns those of the `names` that the code asks for by name. The config reads the others only because some code lists
+ * all variables of the shell, as `{ ...process.env }` and the package `debug` do.
  */
-async function findDecidingValues(
+async function findUsedNames(
   names: readonly string[],
+  environment: Environment,
+  { code, run }: Trials,
+): Promise<readonly string[]> {
+  const words = new Set(code.match(/\w+/g));
+  // The code may also compute a name, as in `env[prefix + 'STAGE']`. To see that, we remove the variables that it
+  // doesn't mention. Listing the variables then skips them, whereas asking for one is still recorded.
+  const removals = names.filter((name) => !words.has(name)).map((name) => [name, undefined]);
+  const { readNames } = await run({ ...environment, ...Object.fromEntries(removals) });
+  return names.filter((name) => words.has(name) || readNames.includes(name));
+}
+
+/** Returns the `usualValues` that give another build, by variable. A group's variables are changed together. */
+async function findDecidingValues(
+  groups: readonly (readonly string[])[],
   findEffects: FindEffects,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const deciding = new Map<string, readonly string[]>();
-  for (const name of names) {
-    const effects = new Map<string, Effect | undefined>();
+  for (const group of groups) {
+    const effectsByValue = new Map<string, ReadonlyMap<string, Effect>>();
     await forEachConcurrently(usualValues, availableParallelism(), async (value) => {
-      effects.set(value, (await findEffects([name], () => value)).get(name));
+      effectsByValue.set(value, await findEffects(group, () => value));
     });
-    // A value that makes the config throw counts too, because `prod` may require a secret that only the deployment has.
-    // But a variable that refuses every value is no stage name, and is a URL, for example.
-    const refusesAll = usualValues.every((value) => effects.get(value) === 'throws');
-    deciding.set(name, refusesAll ? [] : usualValues.filter((value) => effects.get(value)));
+    for (const name of group) {
+      const getEffect = (value: string) => effectsByValue.get(value)?.get(name);
+      // A value that makes the config throw counts too, because `prod` may require a secret that only the deployment
+      // has. But a variable that refuses every value is no stage name, and is a URL, for example.
+      const refusesAll = usualValues.every((value) => getEffect(value) === 'throws');
+      deciding.set(name, refusesAll ? [] : usualValues.filter(getEffect));
+    }
   }
   return deciding;
 }

@@ -73,7 +73,7 @@ export async function withTrials<Result>(
   const bundle = createBundler(file, {});
   // The script is in the same folder as that of inspect-config.ts, so that it finds the same files by relative paths.
   const script = join(folder, `trial-${randomUUID()}.mjs`);
-  const reports = mkdtempSync(join(folder, 'trials-'));
+  const scratch = mkdtempSync(join(folder, 'trials-'));
   try {
     bundle({
       stdin: { contents: formatInspectionScript({ file, folder, bundle }), resolveDir: folder },
@@ -83,10 +83,15 @@ export async function withTrials<Result>(
     });
     return await use({
       code: readFileSync(script, 'utf8'),
-      run: (environment) => runTrial(script, join(reports, randomUUID()), environment),
+      run: (environment) =>
+        runTrial(script, join(scratch, randomUUID()), {
+          ...environment,
+          // With this cache, only the first trial has to compile the script.
+          NODE_COMPILE_CACHE: scratch,
+        }),
     });
   } finally {
-    for (const path of [script, reports]) rmSync(path, { recursive: true, force: true });
+    for (const path of [script, scratch]) rmSync(path, { recursive: true, force: true });
   }
 }
 

@@ -31,11 +31,12 @@ function createProject(code: string) {
   copyFileSync(variablesFile, join(cwd, 'module/variables.tf'));
   const run = (...args: string[]) =>
     spawnSync(program, [...args, '-no-color'], { cwd, env: { HOME: cwd }, encoding: 'utf8' });
+  const readFile = (name: string): string => readFileSync(join(cwd, name), 'utf8');
   return {
+    readFile,
     remove: () => rmSync(cwd, { recursive: true }),
     build: (env: Record<string, string>) => runCli(['build'], { cwd, env }),
-    readRules: () =>
-      JSON.parse(readFileSync(join(cwd, '.lanekeeper/build/manifest.json'), 'utf8')).variables,
+    readRules: () => JSON.parse(readFile('.lanekeeper/build/manifest.json')).variables,
     /** Returns the error, or an empty text. The value `UNKNOWN` is known only after the apply. */
     plan(environment: Variables, ofFunction: Variables = {}, unchecked: string[] = []): string {
       const format = (variables: Variables) =>
@@ -175,6 +176,18 @@ describe('a config that', { timeout: 120_000 }, () => {
       'const { STAGE, DRY_RUN } = env; const isProd = STAGE === "prod" && !DRY_RUN;',
     ],
     [
+      'reads it from a copy of the variables',
+      'const { STAGE, TIER } = { ...env }; const isProd = STAGE === "prod" && TIER === "full";',
+    ],
+    [
+      'computes the names of its variables',
+      'const read = (name) => env[name.toUpperCase()]; const isProd = read("stage") === "prod" && read("tier") === "full";',
+    ],
+    [
+      'finds its variables by listing them all',
+      'const isProd = Object.entries(env).some(([name, value]) => name.toLowerCase() === "stage" && value === "prod");',
+    ],
+    [
       'needs a secret only there',
       'const isProd = env.STAGE === "prod"; if (isProd && !env.DSN) throw new Error("no DSN");',
     ],
@@ -184,10 +197,24 @@ describe('a config that', { timeout: 120_000 }, () => {
     ],
   ])('has a setting for prod, and %s, is refused for prod', async (_, code) => {
     const settings = 'const settings = { memorySize: isProd ? 1024 : 512 };';
-    const { plan } = await build(`${code} ${settings}`, { STAGE: 'pr-12' });
+    const { plan } = await build(`${code} ${settings}`, { STAGE: 'pr-12', TIER: 'full' });
 
-    expect(plan({ STAGE: 'prod' })).toMatch(/another stage/);
-    expect(plan({ STAGE: 'pr-13' })).toBe('');
+    expect(plan({ STAGE: 'prod', TIER: 'full' })).toMatch(/another stage/);
+    expect(plan({ STAGE: 'pr-13', TIER: 'full' })).toBe('');
+  });
+
+  it("copies a large shell's variables isn't loaded again for each of them", async () => {
+    const names = Array.from({ length: 500 }, (_, index) => `RUNNER_${index}`);
+
+    const { code, readFile } = await build(
+      `import { appendFileSync } from 'node:fs';
+      appendFileSync(import.meta.dirname + '/loads', '.');
+      const settings = { memorySize: { ...env }.STAGE === 'prod' ? 1024 : 512 };`,
+      { STAGE: 'dev', ...Object.fromEntries(names.map((name) => [name, 'on'])) },
+    );
+
+    expect(code).toBe(0);
+    expect(readFile('.lanekeeper/loads').length).toBeLessThan(names.length);
   });
 
   it.each([
