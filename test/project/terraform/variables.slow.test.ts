@@ -107,6 +107,11 @@ describe('a build for staging', () => {
     expect(project.plan({ ...own, PLAN: undefined }, { PLAN: 'basic' })).toMatch(/is missing/);
   });
 
+  it('is refused if one function sets a deciding variable to null', () => {
+    expect(project.plan(own, { MEMORY: null })).toMatch(/is null for a function: MEMORY/);
+    expect(project.plan(own, { TIMEOUT: null, NIGHTLY: null, PASSWORD: null })).toBe('');
+  });
+
   it.each<[string, Variables, Variables?]>([
     ['its own variables', {}],
     ['other secrets and URLs', { API_URL: 'UNKNOWN', PASSWORD: 'other', CHAT_TOKEN: 'other' }],

@@ -100,4 +100,14 @@ variable "functions" {
     condition     = alltrue([for id, function in var.functions : function.memory_size == null if can(regex("^(job|queue|consumer)-", id))])
     error_message = "The memory of ${join(", ", [for id, function in var.functions : id if function.memory_size != null && can(regex("^(job|queue|consumer)-", id))])} belongs in the definition of the job, queue or consumer. Remove memory_size here, set memorySize there, and run `lanekeeper build` again."
   }
+
+  # A function's own variables replace those of `environment`, even with null.
+  validation {
+    condition = !anytrue(flatten([
+      for function in values(var.functions) : [
+        for name, rule in local.fixed_rules : try(function.environment[name] == null, false) if !rule.allowsUnset
+      ]
+    ]))
+    error_message = "These variables decide the build, but at least one is null for a function: ${join(", ", [for name, rule in local.fixed_rules : name if !rule.allowsUnset])}. That function would run with other settings than it was built for. Remove the null from `functions`. ${local.unchecked_advice}"
+  }
 }
