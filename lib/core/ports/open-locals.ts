@@ -1,3 +1,4 @@
+import { getSharedValue } from '../shared-storage.ts';
 import type { Backend } from './backend.ts';
 
 /** An environment of `startLocal` that is not disposed of yet. */
@@ -7,14 +8,5 @@ export interface OpenLocal {
   readonly jobs: object;
 }
 
-/**
- * Returns the open environments, oldest first.
- *
- * The list is on `globalThis`, because a test may load the ES modules while its app loads the CommonJS build.
- */
-export function getOpenLocals(): OpenLocal[] {
-  const field = Symbol.for('lanekeeper.openLocals');
-  const globals: object & { [field]?: OpenLocal[] } = globalThis;
-  globals[field] ??= [];
-  return globals[field];
-}
+/** Returns the process's open environments, oldest first. */
+export const getOpenLocals = (): OpenLocal[] => getSharedValue('openLocals', () => []);

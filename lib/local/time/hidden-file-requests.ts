@@ -4,19 +4,14 @@
  */
 
 import { createHook } from 'node:async_hooks';
+import { getSharedValue } from '../../core/shared-storage.ts';
 
 /**
  * Returns one entry for each pending request, under the name that Node.js gives to other file requests. It knows only
- * the requests that have begun since its first call.
- *
- * The requests are on `globalThis`, because they belong to the whole process, as Node's own list does. One hook then
- * serves all local environments, and both the ES modules and the CommonJS build.
+ * the requests that have begun since its first call. One hook serves all local environments of the process.
  */
 export function listHiddenFileRequests(): readonly string[] {
-  const field = Symbol.for('lanekeeper.fileRequests');
-  const globals: object & { [field]?: ReadonlySet<number> } = globalThis;
-  globals[field] ??= trackFileRequests();
-  return Array.from(globals[field], () => 'FSReqCallback');
+  return Array.from(getSharedValue('fileRequests', trackFileRequests), () => 'FSReqCallback');
 }
 
 /** Returns a set that always holds the ids of the pending requests. */
