@@ -89,13 +89,16 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
         await dev.waitForOutput(/download +a succeeded/);
       });
 
+    // A user's own function may run on Node.js 22, and ours run on Node.js 24 with Terraform and on LocalStack.
     if (setup === oldest)
-      it("runs a queue's handler and a job on Node.js 22.16, because a user's own function may have that runtime", async () => {
-        project.writeFile('../lambda-node/package.json', { allowScripts: { node: true } });
-        await project.shell('cd ../lambda-node && npm install node@22.16.0');
-        project.writeFile(
-          'old-runtime.mjs',
-          `import { defineJob, defineQueue } from 'lanekeeper';
+      it.each(['22.16.0', '24.0.0'])(
+        "runs a queue's handler and a job on Node.js %s",
+        async (version) => {
+          project.writeFile('../lambda-node/package.json', { allowScripts: { node: true } });
+          await project.shell(`cd ../lambda-node && npm install node@${version}`);
+          project.writeFile(
+            'old-runtime.mjs',
+            `import { defineJob, defineQueue } from 'lanekeeper';
           import { startLocal } from 'lanekeeper/local';
           import * as z from 'zod';
           const double = defineJob({ name: 'double', input: z.number(), run: (job) => job.step('double', () => job.input * 2) });
@@ -109,12 +112,13 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
           await local.queue(numbers).send(21, { group: 'a' });
           await local.runUntilIdle();
           console.log(process.version, (await local.jobs.get(double, 'a')).output);`,
-        );
+          );
 
-        expect(
-          await project.shell('../lambda-node/node_modules/.bin/node old-runtime.mjs'),
-        ).toContain('v22.16.0 42');
-      });
+          expect(
+            await project.shell('../lambda-node/node_modules/.bin/node old-runtime.mjs'),
+          ).toContain(`v${version} 42`);
+        },
+      );
 
     // Old versions of the SDK and the CDK silently ignore fields that they don't know. Only their types reveal them.
     if (setup === oldest)
