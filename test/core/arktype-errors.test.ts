@@ -3,6 +3,7 @@ import { type as type2 } from 'arktype-2';
 import { describe, expect, it } from 'vitest';
 import { redactMessage } from '../../lib/core/failures/failure-text.ts';
 import { formatIssues, runSchema } from '../../lib/core/values/schema.ts';
+import { catchError } from '../support/catch-error.ts';
 
 const secret = 'sk_live_42';
 
@@ -20,13 +21,11 @@ describe.each([
     expect(formatIssues(issues)).not.toContain(secret);
   });
 
-  it("loses the value if the user's code throws it", async () => {
+  it("loses the value if the user's code throws it", () => {
     const token = define('string').narrow((actual, context) =>
       context.reject({ expected: 'known', actual }),
     );
-    const error = await (async () => define({ token }).assert({ token: secret }))().catch(
-      (thrown) => thrown,
-    );
+    const error = catchError(() => define({ token }).assert({ token: secret }));
 
     expect(error.message).toContain(secret);
     expect(redactMessage(error)).toMatch(/^token: (token )?must be known$/);

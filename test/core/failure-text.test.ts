@@ -8,15 +8,7 @@ import {
   redactMessage,
 } from '../../lib/core/failures/failure-text.ts';
 import { countBytes } from '../../lib/core/values/json.ts';
-
-function catchError(action: () => unknown): Error {
-  try {
-    action();
-  } catch (error) {
-    return error as Error;
-  }
-  throw new Error('nothing was thrown');
-}
+import { catchError } from '../support/catch-error.ts';
 
 describe('the description of an error', () => {
   it.each(['s3cret', '{"card": s3cret}', `${'[1, '.repeat(50)}s3cret`, '"s3cret" "more"'])(
