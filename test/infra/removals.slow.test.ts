@@ -56,6 +56,13 @@ describe('a queue that leaves the stack', () => {
     expect(alarm).not.toHaveProperty('OKActions');
   });
 
+  it("has an alarm that doesn't suggest a command which would report no problem", () => {
+    const [alarm] = listRetainedAlarms(customStack().template);
+
+    expect(alarm?.AlarmDescription).toContain("lanekeeper status doesn't show it");
+    expect(alarm?.AlarmDescription).not.toContain('says more');
+  });
+
   it('keeps its own alarm when a change of fifo replaces it', () => {
     const templates = [workerStack().template, synthesizeWorker({ fifo: false }).template];
 
