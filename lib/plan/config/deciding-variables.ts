@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import { mapValues } from '../../core/values/json.ts';
 import type { Project } from './project.ts';
-import { type Trials, withTrials } from './trial-loads.ts';
+import { capitalWords, type Trials, withTrials } from './trial-loads.ts';
 
 /** What a deployment may do with one variable that the config reads. The Terraform module's variables.tf checks it. */
 export interface VariableRule {
@@ -84,8 +84,13 @@ export function findVariableRules(
   warn: (text: string) => void,
 ): Promise<Readonly<Record<string, VariableRule>>> {
   return withTrials(project.file, async (trials) => {
-    const { inspection, readNames } = await trials.run(environment);
-    const names = readNames.filter((name) => !providedNames.test(name)).sort();
+    const [{ inspection, readNames }, requestedNames] = await Promise.all([
+      trials.run(environment),
+      trials.listRequestedNames(environment),
+    ]);
+    const names = [...new Set([...readNames, ...requestedNames])]
+      .filter((name) => !providedNames.test(name))
+      .sort();
     // If the config differs each time, every variable would seem to decide the build, including the secrets.
     const isRepeatable =
       inspection !== undefined &&
@@ -116,10 +121,7 @@ export function findVariableRules(
     const open = names.filter(
       (name) => rules[name]?.allowsOtherValues && mayNameStage(environment[name]),
     );
-    const used = isRepeatable ? await findUsedNames(open, environment, trials) : [];
-    // We try each used variable alone, because two changes can cancel each other out, as in `STAGE === 'prod' &&
-    // !DRY_RUN`. The others share their trials, so that a shell with many variables doesn't slow the build.
-    const groups = [...used.map((name) => [name]), open.filter((name) => !used.includes(name))];
+    const groups = groupNames(open, requestedNames, trials.code);
     const deciding = await findDecidingValues(groups, findEffects);
     return mapValues(rules, (rule, name) => ({
       ...rule,
@@ -224,20 +226,21 @@ async function findRulesOfUnset(
 const mayNameStage = (value = ''): boolean => /^[\w-]{0,24}$/.test(value);
 
 /**
- * Returns those of the `names` that the code asks for by name. The config reads the others only because some code lists
- * all variables of the shell, as `{ ...process.env }` and the package `debug` do.
+ * Decides which variables share their trials. A variable that the config uses is tried alone, because two changes can
+ * cancel each other out, as in `STAGE === 'prod' && !DRY_RUN`. But `{ ...process.env }` and the package `debug` read
+ * every variable of the shell. Those that seem unused form one group, so that a large shell doesn't slow the build.
  */
-async function findUsedNames(
+function groupNames(
   names: readonly string[],
-  environment: Environment,
-  { code, run }: Trials,
-): Promise<readonly string[]> {
-  const words = new Set(code.match(/\w+/g));
-  // The code may also compute a name, as in `env[prefix + 'STAGE']`. To see that, we remove the variables that it
-  // doesn't mention. Listing the variables then skips them, whereas asking for one is still recorded.
-  const removals = names.filter((name) => !words.has(name)).map((name) => [name, undefined]);
-  const { readNames } = await run({ ...environment, ...Object.fromEntries(removals) });
-  return names.filter((name) => words.has(name) || readNames.includes(name));
+  requestedNames: readonly string[],
+  code: string,
+): readonly (readonly string[])[] {
+  const words = new Set(code.match(capitalWords));
+  // Code that collects all variables with a prefix never asks for `APP_STAGE`, but it mentions `STAGE`.
+  const isMentioned = (name: string): boolean =>
+    name.split('_').some((_, index, parts) => words.has(parts.slice(index).join('_')));
+  const used = names.filter((name) => requestedNames.includes(name) || isMentioned(name));
+  return [...used.map((name) => [name]), names.filter((name) => !used.includes(name))];
 }
 
 /** Returns the `usualValues` that give another build, by variable. A group's variables are changed together. */

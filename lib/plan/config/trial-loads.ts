@@ -24,10 +24,40 @@ export interface Trials {
   readonly code: string;
   /** Loads the config. A variable whose value is `undefined` isn't set. */
   run(environment: Readonly<Record<string, string | undefined>>): Promise<Trial>;
+  /**
+   * Loads the config, and returns the variables that it asks for by name, also from a copy such as
+   * `{ ...process.env }`. Unlike `readNames`, the result leaves out those that the code only lists or copies.
+   */
+  listRequestedNames(environment: Readonly<Record<string, string>>): Promise<readonly string[]>;
 }
 
 /** The time limit of one trial. It is for code that keeps waiting for a server, which a trial can't reach. */
 const timeoutSeconds = 30;
+
+/** Matches the words in capitals, which is how variables are usually named. */
+export const capitalWords = /\b[A-Z][A-Z\d_]+\b/g;
+
+/** The variable that turns on `watchCopies`. */
+const copyMarker = 'LANEKEEPER_WATCH_COPIES';
+
+/**
+ * The part of the prelude that records reads from a copy of `process.env`. A copy is a plain object, so our proxy
+ * doesn't see those reads. We therefore let the proxy list only the marker, which identifies a copy. Any other read
+ * from the copy then reaches `Object.prototype`, where we put a getter for each name that could be a variable.
+ */
+const watchCopies = `
+  traps.ownKeys = () => ['${copyMarker}'];
+  const code = process.getBuiltinModule('node:fs').readFileSync(import.meta.filename, 'utf8');
+  const readOwn = record((variables, name) => Object.getOwnPropertyDescriptor(variables, name)?.value);
+  for (const name of new Set([code, ...Object.keys(variables)].join(' ').match(${capitalWords})))
+    Object.defineProperty(Object.prototype, name, {
+      get() {
+        return Object.hasOwn(this, '${copyMarker}') ? readOwn(variables, name) : undefined;
+      },
+      set(value) {
+        Reflect.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true });
+      },
+    });`;
 
 /**
  * The code that runs before the user's modules. Its argument is the path of the report.
@@ -42,12 +72,15 @@ const prelude = `{
     if (typeof name === 'string') readNames.add(name);
     return read(variables, name);
   };
-  process.env = new Proxy(process.env, {
+  const variables = process.env;
+  const traps = {
     get: record(Reflect.get),
     has: record(Reflect.has),
     getOwnPropertyDescriptor: record(Reflect.getOwnPropertyDescriptor),
     set: (variables, name, value) => Reflect.set(variables, name, value),
-  });
+  };
+  if (variables.${copyMarker}) {${watchCopies}}
+  process.env = new Proxy(variables, traps);
   process.getBuiltinModule('node:module').syncBuiltinESMExports();
   process.getBuiltinModule('node:net').Socket.prototype.connect = function () {
     this.connecting = true;
@@ -81,14 +114,17 @@ export async function withTrials<Result>(
       target: `node${process.versions.node}`,
       banner: { js: defineCommonJsGlobals + prelude },
     });
+    const run: Trials['run'] = (environment) =>
+      // With a compile cache, only the first trial has to compile the script.
+      runTrial(script, join(scratch, randomUUID()), {
+        ...environment,
+        NODE_COMPILE_CACHE: scratch,
+      });
     return await use({
       code: readFileSync(script, 'utf8'),
-      run: (environment) =>
-        runTrial(script, join(scratch, randomUUID()), {
-          ...environment,
-          // With this cache, only the first trial has to compile the script.
-          NODE_COMPILE_CACHE: scratch,
-        }),
+      run,
+      listRequestedNames: async (environment) =>
+        (await run({ ...environment, [copyMarker]: '1' })).readNames,
     });
   } finally {
     for (const path of [script, scratch]) rmSync(path, { recursive: true, force: true });

@@ -181,18 +181,6 @@ describe('a config that', { timeout: 120_000 }, () => {
       'const { STAGE, DRY_RUN } = env; const isProd = STAGE === "prod" && !DRY_RUN;',
     ],
     [
-      'reads it from a copy of the variables',
-      'const { STAGE, TIER } = { ...env }; const isProd = STAGE === "prod" && TIER === "full";',
-    ],
-    [
-      'computes the names of its variables',
-      'const read = (name) => env[name.toUpperCase()]; const isProd = read("stage") === "prod" && read("tier") === "full";',
-    ],
-    [
-      'finds its variables by listing them all',
-      'const isProd = Object.entries(env).some(([name, value]) => name.toLowerCase() === "stage" && value === "prod");',
-    ],
-    [
       'needs a secret only there',
       'const isProd = env.STAGE === "prod"; if (isProd && !env.DSN) throw new Error("no DSN");',
     ],
@@ -202,11 +190,55 @@ describe('a config that', { timeout: 120_000 }, () => {
     ],
   ])('has a setting for prod, and %s, is refused for prod', async (_, code) => {
     const settings = 'const settings = { memorySize: isProd ? 1024 : 512 };';
-    const { plan } = await build(`${code} ${settings}`, { STAGE: 'pr-12', TIER: 'full' });
+    const { plan } = await build(`${code} ${settings}`, { STAGE: 'pr-12' });
 
-    expect(plan({ STAGE: 'prod', TIER: 'full' })).toMatch(/another stage/);
-    expect(plan({ STAGE: 'pr-13', TIER: 'full' })).toBe('');
+    expect(plan({ STAGE: 'prod' })).toMatch(/another stage/);
+    expect(plan({ STAGE: 'pr-13' })).toBe('');
   });
+
+  it.each([
+    [
+      'requires each of them',
+      `const need = (name) => env['APP_' + name.toUpperCase()] ?? process.exit(1);
+      const [name, stage, tier] = ['name', 'stage', 'tier'].map(need);`,
+    ],
+    [
+      'reads them from a copy',
+      `const copy = { ...env };
+      const [stage, tier] = ['stage', 'tier'].map((name) => copy['APP_' + name.toUpperCase()]);`,
+    ],
+    [
+      'collects them by their prefix',
+      `const entries = Object.entries(env).filter(([name]) => name.startsWith('APP_'));
+      const { STAGE: stage, TIER: tier } = Object.fromEntries(entries.map(([name, value]) => [name.slice(4), value]));`,
+    ],
+  ])('computes the names of two variables, and %s, is refused for prod', async (_, code) => {
+    const settings =
+      "const settings = { memorySize: stage === 'prod' && tier === 'full' ? 1024 : 512 };";
+    const shell = { APP_NAME: 'shop', APP_STAGE: 'pr-12', APP_TIER: 'full' };
+    const { plan } = await build(`${code} ${settings}`, shell);
+
+    expect(plan({ ...shell, APP_STAGE: 'prod' })).toMatch(/another stage/);
+    expect(plan({ ...shell, APP_STAGE: 'pr-13' })).toBe('');
+  });
+
+  it.each([
+    ['a comparison', 'const { STAGE, API_URL } = { ...env };'],
+    [
+      'a schema',
+      `const schema = z.object({ STAGE: z.enum(['staging', 'prod']).default('staging'), API_URL: z.url().optional() });
+      const { STAGE } = schema.parse(Object.assign({}, env));`,
+    ],
+  ])(
+    'passes a copy of the variables to %s is refused for prod if the build had no stage',
+    async (_, code) => {
+      const settings = "const settings = { memorySize: STAGE === 'prod' ? 1024 : 512 };";
+      const { plan } = await build(`${code} ${settings}`, {});
+
+      expect(plan({ STAGE: 'prod' })).toMatch(/made for another/);
+      expect(plan({ API_URL: 'https://api.example' })).toBe('');
+    },
+  );
 
   it("copies a large shell's variables isn't loaded again for each of them", async () => {
     const names = Array.from({ length: 500 }, (_, index) => `RUNNER_${index}`);
