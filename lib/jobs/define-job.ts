@@ -1,6 +1,7 @@
 import type { JobAnswer, OutputOf } from '../batch/answers.ts';
 import { resolveRetryPolicy } from '../batch/retries/retry-policy.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
+import type { Duration } from '../core/time.ts';
 import type { RefuseUnlisted } from '../core/values/listed-fields.ts';
 import { createDeclaration, type JobDeclaration } from './declare-job.ts';
 import {
@@ -13,7 +14,7 @@ import {
 import type { JobDefinition } from './definition/job-definition.ts';
 import type { CodeSettings, JobSettings } from './definition/job-settings.ts';
 import { createJobHandler } from './handler/job-handler.ts';
-import type { Job } from './job.ts';
+import type { InferMark, Job, MarkIfDebounced } from './job.ts';
 import { checkUses, type Usable } from './tables/uses.ts';
 
 /**
@@ -40,9 +41,10 @@ export function defineJob<
   Returned,
   Notifications = unknown,
   const Used extends Usable = never,
+  Quiet extends Duration = never,
 >(
-  settings: JobSettings<Name, In, Out, Returned, Notifications, Used>,
-): Job<Name, In, OutputOf<Returned>, Notifications>;
+  settings: JobSettings<Name, In, Out, Returned, Notifications, Used, Quiet>,
+): MarkIfDebounced<Job<Name, In, OutputOf<Returned>, Notifications>, Quiet>;
 /** Defines a job by adding its code to a declaration that you have created with {@link declareJob}. */
 export function defineJob<
   Name extends string,
@@ -52,11 +54,12 @@ export function defineJob<
   Notifications,
   const Used extends Usable = never,
   Returned extends JobAnswer<Output> = JobAnswer<Output>,
+  Mark extends true = never,
 >(
-  declaration: JobDeclaration<Name, In, Out, Output, Notifications>,
+  declaration: JobDeclaration<Name, In, Out, Output, Notifications> & InferMark<Mark>,
   settings: CodeSettings<Name, In, Out, Returned, Notifications, Used> &
     NoInfer<RefuseUnlisted<OutputOf<Returned>, Output>>,
-): Job<Name, In, Output, Notifications>;
+): MarkIfDebounced<Job<Name, In, Output, Notifications>, Mark>;
 export function defineJob(first: object, second?: object): Job {
   if (second === undefined)
     return addCode(createDeclaration(extractContract(first)) as JobDefinition, first as AnyCode);

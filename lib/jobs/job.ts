@@ -29,6 +29,21 @@ export interface Job<
 /** The key under which a job carries its types. It doesn't exist at run time. */
 declare const types: unique symbol;
 
+/** Marks the type of a job that has a `debounce`. Only such a job's view can have the status `superseded`. */
+export interface Debounced {
+  /** @hidden */
+  readonly '~debounced': true;
+}
+
+/** Adds {@link Debounced} to a job's type, unless `Sign` is `never` because nothing shows that the job is debounced. */
+export type MarkIfDebounced<J, Sign> = [Sign] extends [never] ? J : J & Debounced;
+
+/**
+ * Makes the compiler infer `Mark` as `true` for a debounced job. We can't test `J extends Debounced` instead, because
+ * the compiler puts off that test inside a user's generic function, which then couldn't read the view's fields.
+ */
+export type InferMark<Mark> = { readonly '~debounced'?: Mark };
+
 /**
  * Extracts the types of a job: `in` is its input as it is submitted, `output` is its output, and `notifications` has
  * the schemas of its notifications.
@@ -49,7 +64,7 @@ export interface JobRequest<In> {
    * Submitting the same job key again doesn't change the time.
    *
    * If the job has a group, it takes its place in that group when it is submitted, and not at this time. The later jobs
-   * of the group therefore wait for it.
+   * of the group therefore wait for it. A debounced job takes no `startAt`.
    *
    * @default the job starts as soon as possible
    */

@@ -92,10 +92,14 @@ function isPending(job: JobRow, now: number): boolean {
   const [partition] = String(job.dueKey).split('#');
   // Time alone doesn't help a job that waits for other jobs, or that has failed and is blocking its group.
   if (partition === 'behind' || partition === 'blocked') return false;
-  // The job is waiting until `wakeAt`. A retry or a rate limit always counts as pending. Any other wait, such as a
-  // sleep, counts only once its time has come.
-  if (partition === 'wake')
-    return job.reason === 'retry' || job.reason === 'rate' || Number(job.wakeAt) <= now;
+  // The job is waiting until `wakeAt`. A retry, a rate limit or the quiet time of a debounce always counts as pending.
+  // Any other wait, such as a sleep, counts only once its time has come.
+  if (partition === 'wake') {
+    const isQuietTime = job.debounce !== undefined && job.generation === 0;
+    return (
+      isQuietTime || job.reason === 'retry' || job.reason === 'rate' || Number(job.wakeAt) <= now
+    );
+  }
   // The job has ended, and the cleanup function will visit it. We don't wait until the job's retention is over, or for
   // the cleanup's second search for unused files.
   if (partition === 'clean' || partition === 'expire') {

@@ -82,6 +82,7 @@ export const sampleEvents: {
   'job-notified': { ...job, kind: 'job-notified', notification: 'approval' },
   'job-succeeded': { ...job, kind: 'job-succeeded' },
   'job-cancelled': { ...job, kind: 'job-cancelled' },
+  'job-superseded': { ...job, kind: 'job-superseded', by: 'p7:40' },
   'job-failed': { ...job, kind: 'job-failed', failure },
   'job-crashed': {
     ...job,

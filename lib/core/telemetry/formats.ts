@@ -42,6 +42,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'job-notified': { level: 'debug', unit: 'Count', dimension: 'job' },
   'job-succeeded': { level: 'debug', unit: 'Count', dimension: 'job' },
   'job-cancelled': { level: 'debug', unit: 'Count', dimension: 'job' },
+  'job-superseded': { level: 'debug', unit: 'Count', dimension: 'job' },
   'job-failed': { level: 'error', unit: 'Count', dimension: 'job' },
   'job-crashed': {
     level: 'warn',

@@ -135,6 +135,8 @@ export interface TelemetryEvents {
   'job-succeeded': JobFields;
   /** A job was cancelled. */
   'job-cancelled': JobFields;
+  /** A debounced job has ended without running, because the job with the key `by` is newer. */
+  'job-superseded': JobFields & { by: string };
   /** A job has failed and will not be retried. */
   'job-failed': JobFields & { failure: Failure };
   /**

@@ -87,8 +87,9 @@ function requireRetried(job: Job, key: string, { kind, job: row }: ChangeResult)
   );
 }
 
-function describeEnd({ status, erasedAt }: JobRow): string {
+function describeEnd({ status, erasedAt, supersededBy }: JobRow): string {
   if (erasedAt !== undefined) return 'was erased';
+  if (supersededBy) return `was superseded by ${JSON.stringify(supersededBy.key)}`;
   return status === 'cancelled' ? 'was cancelled' : `has ${status}`;
 }
 

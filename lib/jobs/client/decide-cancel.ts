@@ -7,7 +7,7 @@ import type { Instant } from '../../core/time.ts';
 import { listNeededKeys } from '../candidates.ts';
 import { addPastAttempt, stoppedByOperator } from '../engine/history.ts';
 import { extendChange } from '../engine/job-writes.ts';
-import { hasEnded, type JobRow } from '../row/job-row.ts';
+import { getStatus, hasEnded, type JobRow } from '../row/job-row.ts';
 import { end, type JobChange, newOrphans, requestCancel } from '../transitions.ts';
 import { buildDecision, type OperatorDecision } from './operator-decision.ts';
 
@@ -16,7 +16,7 @@ export function decideCancel(
   { force, reason }: { readonly force: boolean; readonly reason: string | undefined },
   now: Instant,
 ): OperatorDecision {
-  if (!canCancel(job)) return { result: job.status === 'cancelled' ? 'already' : 'finished' };
+  if (!canCancel(job)) return { result: getStatus(job) === 'cancelled' ? 'already' : 'finished' };
   const isRunning = job.status === 'running';
   if (isRunning && !force) return decideCancelRequest(job, reason, now);
   // A child job is the only kind of job that can be retried after a cancellation, and that retry must not start before

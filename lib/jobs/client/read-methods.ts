@@ -56,7 +56,7 @@ export function createReadMethods({ backend, permissions, getEngine }: ClientCon
     async readInput(job: Job, key: string) {
       const row = await readJobByKey(getEngine(job).store, job, key);
       if (row === undefined) throw missingFailure(job, key);
-      if (row.erasedAt !== undefined) throw erasedFailure(job, key);
+      if (row.erasedAt !== undefined || row.supersededBy) throw erasedFailure(job, key);
       return readStoredInput(backend.bucket, row);
     },
     readStep: async (job: Job, key: string, name: string) =>
@@ -85,6 +85,6 @@ async function waitForEnd({ store, clock }: Engine, job: Job, key: string, timeo
 function erasedFailure({ name }: Job, key: string): Failure {
   return fatal(
     'job-erased',
-    `job "${name}" with the key ${JSON.stringify(key)} was erased, or its retention is over, so it has no input any more. Read the input before you erase the job`,
+    `job "${name}" with the key ${JSON.stringify(key)} was erased or superseded, or its retention is over, so it has no input any more. Read the input before you erase the job`,
   );
 }

@@ -23,7 +23,7 @@ import type { ScheduleSettings } from './schedule-settings.ts';
 import type { NotificationSchemas } from './steps-api.ts';
 
 /** The contract of any job, whatever the types of its input and output are. */
-export type Contract = JobContract<string, unknown, unknown, unknown> & {
+export type Contract = JobContract<string, unknown, unknown, unknown, Duration> & {
   readonly output?: Schema<unknown, unknown>;
 };
 
@@ -35,6 +35,7 @@ const contractNames: SettingNames<Omit<Contract, 'output'>> = {
   input: true,
   group: true,
   limit: { key: true, name: true, concurrency: true, rate: { count: true, per: true } },
+  debounce: { key: true, version: true, quiet: true, maxWait: true },
   notifications: true,
 };
 
@@ -59,14 +60,21 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
 
 /** Checks the names of all settings in `defineJob(settings)`, and returns the contract among them. */
 export function extractContract(settings: object): Contract {
-  const { name, input, group, limit, notifications } = settings as Required<Contract>;
+  const { name, input, group, limit, debounce, notifications } = settings as Required<Contract>;
   checkDefinedName(name);
   if ('kind' in settings && settings.kind === 'job')
     throw settingFailure(
       `defineJob got the declaration of job "${name}" without its code. Pass { run } as the second argument`,
     );
   checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, ...codeNames });
-  const contract: Required<Omit<Contract, 'output'>> = { name, input, group, limit, notifications };
+  const contract: Required<Omit<Contract, 'output'>> = {
+    name,
+    input,
+    group,
+    limit,
+    debounce,
+    notifications,
+  };
   return checkContract(contract);
 }
 

@@ -13,7 +13,8 @@ export const replacementGuide =
  * 2. The operator cancels the job, so that nobody retries it.
  * 3. A consumer gets the event `cancelled`, finds the saved charge, and refunds it too.
  */
-export function adviseOnNewKey({ status, erasedAt, parent }: JobRow): string {
+export function adviseOnNewKey({ status, erasedAt, parent, supersededBy }: JobRow): string {
+  if (supersededBy) return 'The new job runs only if it is the newest of its debounce key';
   const warning = 'A job with a new key repeats every step';
   if (status === 'succeeded' || erasedAt !== undefined)
     return `${warning}, including those that the old job has done`;

@@ -62,8 +62,8 @@ export const semaphoreMutants: Mutants = {
   // A worker claims a job under a rate at once.
   'rate-takes-no-start-time': [
     {
-      file: 'lib/jobs/handler/job-handler.ts',
-      find: 'await awaitStartTime(engine, jobMessage, context)',
+      file: 'lib/jobs/handler/prepare-claim.ts',
+      find: 'await awaitStartTime(engine, job, context)',
       replace: "'claim'",
     },
   ],
