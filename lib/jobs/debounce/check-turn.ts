@@ -14,13 +14,13 @@ import { awaitsComparison, type JobRow } from '../row/job-row.ts';
 import { fail, receiveTurn, supersede } from '../transitions.ts';
 import { commitTransitions } from './commit-transitions.ts';
 import {
+  asPending,
   buildRowUpdate,
   type DebounceRow,
-  isPending,
   isRanked,
   type RankedJob,
   readDebounceRow,
-  readRankedJob,
+  readJobOfKey,
 } from './debounce-row.ts';
 
 /**
@@ -92,10 +92,11 @@ async function recordStart(engine: Engine, job: RankedJob, row: DebounceRow): Pr
 
 /** Supersedes a placeholder, and lets the newest job run in its place. A cancelled newest job ends the whole burst. */
 async function passTurnOn(engine: Engine, job: RankedJob, row: DebounceRow): Promise<Verdict> {
-  const newest = await readRankedJob(engine.store, job, row.key);
-  // Yet another job has become the newest since we read the row.
-  if (newest?.supersededBy) return 'changed';
-  if (newest === undefined || !isPending(newest)) return giveWay(engine, job, row);
+  const named = await readJobOfKey(engine.store, job, row.key);
+  // The job is from before or after the row that we have read, so we have to read both again.
+  if (named && (named.supersededBy || awaitsComparison(named))) return 'changed';
+  const newest = asPending(named);
+  if (newest === undefined) return giveWay(engine, job, row);
   const change = receiveTurn(newest.debounce, job.debounce.since);
   return giveWay(engine, job, row, [buildTransition(newest, change, engine.clock.now())]);
 }

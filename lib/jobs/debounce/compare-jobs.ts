@@ -19,15 +19,15 @@ import { awaitsComparison, type JobRow } from '../row/job-row.ts';
 import { findStartTime, rankAsNewest, supersede } from '../transitions.ts';
 import { commitTransitions } from './commit-transitions.ts';
 import {
+  asPending,
   buildRowUpdate,
   type DebouncedJob,
   type DebounceRow,
   isDebounced,
-  isPending,
   newestRankIs,
   type RankedJob,
   readDebounceRow,
-  readRankedJob,
+  readJobOfKey,
 } from './debounce-row.ts';
 
 /** A write is refused if another process was faster. After this many tries, we leave the rest to a later call. */
@@ -71,11 +71,13 @@ async function tryToCompare(
   const { store, clock } = engine;
   const best = jobs.reduce((a, b) => (isNewer(describeUpdate(b), describeUpdate(a)) ? b : a));
   const row = await readDebounceRow(store, best);
-  const newest = row && (await readRankedJob(store, best, row.key));
-  const pending = newest && isPending(newest) ? newest : undefined;
+  const newest = row && (await readJobOfKey(store, best, row.key));
+  // DynamoDB makes a transaction visible row by row, so the job may not have the rank that the debounce row shows yet.
+  if (isNew(newest) && describeUpdate(newest).position === row?.position) return [];
+  const pending = asPending(newest);
   const now = clock.now();
 
-  const hasLost = row !== undefined && !isNewer(describeUpdate(best), row);
+  const hasLost = row !== undefined && !replacesNewest(describeUpdate(best), row, newest);
   const { transitions, writes } = hasLost
     ? buildExtension(pending, jobs, now)
     : await buildTakeover(store, { best, jobs, row, pending, now });
@@ -98,11 +100,23 @@ function describeUpdate({ key, debounce, groupLock, waiterKey }: DebouncedJob): 
   return { key, version: debounce.version, position };
 }
 
-/** Unless both updates have a version, their order in the group decides. */
-function isNewer(a: Update, b: Update): boolean {
-  if (a.version === undefined || b.version === undefined || a.version === b.version)
-    return a.position > b.position;
-  return a.version > b.version;
+const isNewer = (a: Update, b: Update): boolean =>
+  (compareVersions(a, b) || a.position - b.position) > 0;
+
+/** Returns 0 if the versions are equal, or if one is missing. The order of submission then decides. */
+const compareVersions = (a: Update, b: Update): number =>
+  a.version === undefined || b.version === undefined ? 0 : a.version - b.version;
+
+/**
+ * Whether a new job replaces the one that the debounce row names. Their positions decide only while the named job is
+ * still to run, because a position is reserved before its job is written. Otherwise an update could be lost:
+ * 1. A handler reserves position 1 for job A, which it submits in one transaction with a change to a product.
+ * 2. That transaction is delayed. Job B gets position 2, and indexes the product without the change.
+ * 3. The transaction commits, and we supersede A because of its lower position.
+ */
+function replacesNewest(update: Update, row: DebounceRow, newest: JobRow | undefined): boolean {
+  const isPast = newest !== undefined && !asPending(newest) && !newest.supersededBy;
+  return isPast ? compareVersions(update, row) >= 0 : isNewer(update, row);
 }
 
 /** The parts of one transaction. */
@@ -170,9 +184,9 @@ async function mustKeepPlace(store: Store, { row, pending, now }: Takeover): Pro
   const { mustRun, since, maxWait } = pending.debounce;
   if (mustRun) return true;
   if (now < since + maxWait) return false;
-  const earlier = row?.placeholder && (await readRankedJob(store, pending, row.placeholder));
-  const passesTurnOn = earlier && isPending(earlier) && !earlier.debounce.mustRun;
-  return !passesTurnOn;
+  if (row?.placeholder === undefined) return true;
+  const earlier = asPending(await readJobOfKey(store, pending, row.placeholder));
+  return earlier === undefined || earlier.debounce.mustRun === true;
 }
 
 /**

@@ -46,8 +46,9 @@ export const isDebounced = (job: JobRow): job is DebouncedJob => job.debounce !=
 
 export const isRanked = (job: JobRow): job is RankedJob => job.debounce?.rank !== undefined;
 
-/** Whether a job has neither started nor ended. Only such a job can be superseded. */
-export const isPending = (job: JobRow): boolean => job.generation === 0 && !hasEnded(job);
+/** Returns the job if it has a rank, and has neither started nor ended. Only such a job can still be superseded. */
+export const asPending = (job: JobRow | undefined): RankedJob | undefined =>
+  job && isRanked(job) && job.generation === 0 && !hasEnded(job) ? job : undefined;
 
 const getRowKey = ({ name, debounce }: DebouncedJob): RowKey => debounceRowKey(name, debounce.hash);
 
@@ -60,13 +61,15 @@ export async function readDebounceRow(
 }
 
 /** Reads a job that the debounce row of `job` names. That job may have been deleted, and its job key used again. */
-export async function readRankedJob(
+export async function readJobOfKey(
   store: Store,
   job: DebouncedJob,
   key: string,
-): Promise<RankedJob | undefined> {
+): Promise<DebouncedJob | undefined> {
   const other = await readWellFormedJob(store, createJobId(job.name, key));
-  return other && isRanked(other) && other.debounce.hash === job.debounce.hash ? other : undefined;
+  return other && isDebounced(other) && other.debounce.hash === job.debounce.hash
+    ? other
+    : undefined;
 }
 
 /** Builds a write that sets fields of the debounce row of a job's key, and removes those that are `undefined`. */

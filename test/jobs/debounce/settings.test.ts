@@ -67,12 +67,14 @@ describe('a submission of a debounced job', () => {
     const errors = [
       await submit({ version: 1 }),
       await submit({ id: '', version: 1 }),
+      await submit({ id: 'a', version: 1 }),
       await submit({ id: 'p' }),
       ...(await Promise.all(versions.map((version) => submit({ id: 'p', version })))),
     ];
 
     expect(new Set(errors.map(({ code }) => code))).toEqual(new Set(['debounce-invalid']));
-    expect(errors[3].message).toContain('such as Date.parse(updatedAt), got 1.5');
+    expect(errors[2].message).toContain('later updates would count as duplicates');
+    expect(errors[4].message).toContain('such as Date.parse(updatedAt), got 1.5');
     expect(await submit({ id: 'p', version: 1 }, { startAt })).toMatchObject({
       code: 'start-at-invalid',
     });
