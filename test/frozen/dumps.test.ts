@@ -5,6 +5,7 @@ import { readDump } from './support/dump.ts';
 
 /** Add a line for a new folder. If the hash of an old folder differs, restore its dump from git. */
 const hashes = {
+  'debounce/dump': '7fef661b1c8abae9bbd66b6134cadce92e9632c5a893bd4b570a6e18e13a03ba',
   'defaults-and-expiry/dump': '488d6ea5b2cbc51b4b8467e790cb5b1ccde5388af5484fabd3b81ac5e8d37f02',
   'format-1/dump': '87e5cfc4766b316787edd422019d217596367acbabd962ff61cd56bdd4eb4a83',
   'job-names/dump': 'e5e8bd3807a8b0b62d12446e3153bcc9f69e0e55c5878edc9358163d913af902',
