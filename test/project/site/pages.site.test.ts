@@ -52,7 +52,7 @@ describe('the search', () => {
     ['fan out', '/guides/chain-jobs.html'],
     ['rate limit', '/guides/limit-jobs-per-customer.html'],
     ['exactly once', '/guides/charge-once.html'],
-    ['debounce', '/guides/run-on-a-schedule.html'],
+    ['debounce', '/guides/debounce.html'],
     ['saga', '/guides/undo-failed-work.html'],
     ['optimistic locking', '/guides/read-and-change-a-row.html'],
     ['deterministic', '/guides/steps.html'],
