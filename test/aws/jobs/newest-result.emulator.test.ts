@@ -12,7 +12,10 @@ import { uniqueName } from '../support/queues.ts';
 import { endpoint } from '../support/real-aws.ts';
 
 it('"Keep only the newest result" links to the newest file', async () => {
-  const { render, documents } = loadExample<{ render: Job; documents: Table }>('documents.ts');
+  // No relay runs here, so we leave out the debouncing, and the row's version has to stop the late edit.
+  const { render, documents } = loadExample<{ render: Job; documents: Table }>('documents.ts', {
+    edits: [[/debounce: \{.*?\n {2}\},/s, 'group: ({ id }) => id,']],
+  });
   const { settings } = await createJobStack([render]);
   const own = { endpoint, prefix: uniqueName(), tables: [documents], queues: [], topics: [] };
   const tables = { ...(await createResources(own)).tables, ...settings.tables };

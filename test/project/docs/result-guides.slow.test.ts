@@ -32,6 +32,14 @@ const createEdit = (version: number) => ({ id: 'memo', version, text: `text ${ve
 const submit = (local: LocalEnvironment, render: Job, version: number) =>
   local.jobs.submit(render, { key: `memo:${version}`, input: createEdit(version) });
 
+/** Submits each version after the previous one has ended, so that they don't form a burst. */
+async function submitSlowly(local: LocalEnvironment, render: Job, ...versions: readonly number[]) {
+  for (const version of versions) {
+    await submit(local, render, version);
+    await local.runUntilIdle();
+  }
+}
+
 /** Returns the text behind the page's link, once the candidates are gone. */
 async function readAfterCleanup({ clock, backend }: Pick<LocalEnvironment, 'clock' | 'backend'>) {
   await clock.advance(hours(3));
@@ -68,33 +76,38 @@ describe('"Keep only the newest result"', () => {
         expect(await readAfterCleanup(local)).toBe('text 3');
         expect(local.telemetry('job-failed')).toEqual([]);
         for (const key of ['memo:1', 'memo:2'])
-          expect(await local.jobs.get(render, key)).toMatchObject({ status: 'erased' });
+          expect((await local.jobs.get(render, key))?.status).toMatch(/^(erased|superseded)$/);
       },
     });
 
     expect(result).toMatchObject({ kind: 'passed' });
   });
 
-  it.each<[string, Edit[], string, string]>([
-    ['publishes version 3 of 1, 3 and 2', [], 'text 3', 'memo:2'],
-    [
-      'against the advice: publishes 2 without the comparison',
-      [[/if \(current &&.*/, '']],
-      'text 2',
-      'memo:3',
-    ],
-  ])('%s', async (_, edits, page, lastObsolete) => {
-    const { render } = loadService(...edits);
+  it('publishes version 3 of 1, 3 and 2, and never renders 2', async () => {
+    const { render } = loadService();
     await using local = await startLocal({ jobs: [render] });
 
-    for (const version of [1, 3, 2]) await submit(local, render, version);
+    await submitSlowly(local, render, 1, 3, 2);
 
-    expect(await readAfterCleanup(local)).toBe(page);
+    expect(await readAfterCleanup(local)).toBe('text 3');
     expect(local.events(render).map(({ data }) => data)).toEqual([
       {},
       { obsoleteJobKey: 'memo:1' },
-      { obsoleteJobKey: lastObsolete },
     ]);
+  });
+
+  it.each<[string, Edit[], string]>([
+    ['keeps a version that only its row knows, as after a restore of the jobs', [], 'memo:2'],
+    ['against the advice: discards it without the check', [[/if \(current &&.*/, '']], 'memo:3'],
+  ])('%s', async (_, edits, obsoleteJobKey) => {
+    const { render, documents } = loadService(...edits);
+    await using local = await startLocal({ jobs: [render] });
+    const item = { id: 'memo', version: 3, renderKey: 'memo:3' };
+    await local.tables.commit([{ put: documents, item }]);
+
+    await submitSlowly(local, render, 2);
+
+    expect(local.events(render)).toMatchObject([{ data: { obsoleteJobKey } }]);
   });
 
   it('against the advice: loses a preview that version 3 has taken from version 1', async () => {
@@ -104,7 +117,7 @@ describe('"Keep only the newest result"', () => {
     ]);
     await using local = await startLocal({ jobs: [render], consumers: [tidy] });
 
-    for (const version of [1, 3]) await submit(local, render, version);
+    await submitSlowly(local, render, 1, 3);
     await local.clock.advance(days(2));
 
     const { files } = local.row('documents', { id: 'memo' }) as {
@@ -119,16 +132,14 @@ describe('"Keep only the newest result"', () => {
     const { render } = loadService();
     await using local = await startLocal({ jobs: [render] });
     local.faults.crash({ at: 'complete', when: 'before', times: 5 });
-    await submit(local, render, 1);
-    await submit(local, render, 2);
-    await local.runUntilIdle();
+    await submitSlowly(local, render, 1, 2);
     expect(await local.jobs.get(render, 'memo:1')).toMatchObject({ status: 'failed' });
 
     await local.jobs.retry(render, 'memo:1');
 
     expect(await readAfterCleanup(local)).toBe('text 2');
     expect(await local.jobs.get(render, 'memo:1')).toMatchObject({
-      output: { obsoleteJobKey: 'memo:1' },
+      failure: { code: 'job-superseded' },
     });
     expect(await listKeys(local.backend.bucket)).toHaveLength(2);
   });
@@ -137,7 +148,7 @@ describe('"Keep only the newest result"', () => {
     const { render } = loadService();
     await using local = await startLocal({ jobs: [render], consumers: [tidy] });
 
-    for (const version of [1, 3, 2, 4]) await submit(local, render, version);
+    await submitSlowly(local, render, 1, 3, 2, 4);
     await local.clock.advance(hours(23));
     expect(await listKeys(local.backend.bucket)).toHaveLength(6);
     await submit(local, render, 1);
@@ -148,7 +159,7 @@ describe('"Keep only the newest result"', () => {
   });
 
   it('keeps a newer version that is saved during the render', async () => {
-    const { render } = loadService([/group: .*/, '']);
+    const { render } = loadService([/debounce: \{.*?\n {2}\},/s, '']);
     await using local = await startLocal({ jobs: [render], workers: 2 });
     local.faults.slow('complete', seconds(5));
 
@@ -173,7 +184,7 @@ describe('"Keep only the newest result"', () => {
     });
     await using local = await startLocal({ jobs: [render, importer], consumers: [tidy] });
 
-    await submit(local, render, 1);
+    await submitSlowly(local, render, 1);
     await local.jobs.submit(importer, { key: 'a', input: null });
     expect(await readAfterCleanup(local)).toBe('text 2');
     await submit(local, render, 3);
@@ -213,8 +224,9 @@ describe('"Keep only the newest result"', () => {
     const { render } = loadService();
     await using local = await startLocal({ jobs: [render], consumers: [tidy] });
 
-    await submit(local, render, 2);
+    await submitSlowly(local, render, 2);
     await local.jobs.submit(render, { key: 'memo:3', input: { ...createEdit(3), text: null } });
+    await local.runUntilIdle();
     await submit(local, render, 1);
     await local.clock.advance(days(2));
 
@@ -252,6 +264,7 @@ describe('"Keep only the newest result"', () => {
       for (const version of [2, 3, 4]) {
         local.faults.splitTransaction('complete', seconds(0.1));
         await submit(local, render, version);
+        await local.clock.advance(seconds(4.95)); // almost all of the quiet time
         for (let reads = 0; reads < 40; reads++) {
           seen.add(await readPage(local));
           await local.clock.advance(seconds(reads < 30 ? 0.01 : 0.5));
@@ -283,7 +296,7 @@ describe('"Keep only the newest result"', () => {
   });
 
   it('rightly warns that a retention deletes the current file', async () => {
-    const { render } = loadService(['group:', `retention: ${days(1)}, group:`]);
+    const { render } = loadService(['debounce:', `retention: ${days(1)}, $&`]);
     await using local = await startLocal({ jobs: [render] });
 
     await submit(local, render, 1);
@@ -342,9 +355,10 @@ describe('"Let another team read your events"', () => {
     });
     await using local = await startLocal({ jobs: [render], consumers: [search] });
 
-    await submit(local, render, 6);
-    await submit(local, render, 7);
-    await local.clock.advance(seconds(5));
+    for (const version of [6, 7]) {
+      await submit(local, render, version);
+      await local.clock.advance(seconds(10));
+    }
 
     const [, message] = local.queue(search).waiting();
     expect(JSON.parse(String(message?.body))).toEqual(shown);

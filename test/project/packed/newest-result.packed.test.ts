@@ -45,21 +45,23 @@ describe('the service that keeps only the newest result', () => {
 
   beforeAll(() => project.followGuide('docs/guides/keep-the-newest-result.md', ownFiles));
 
-  /** Sends three versions out of order, and waits until the older two are erased. */
+  /** Sends three versions out of order, and waits until the first is erased and the late one is superseded. */
   async function sendEdits(...flags: readonly string[]): Promise<void> {
     const lanekeeper = (...args: string[]) =>
       project.run('node_modules/.bin/lanekeeper', ...args, ...flags);
-    for (const version of [1, 3, 2]) {
+    async function send(version: number, key: string, outcome: string): Promise<void> {
       const edit = JSON.stringify({ id: 'memo', version, text: createText(version) });
       await lanekeeper('queues', 'send', 'edits', edit, '--group', 'memo');
-    }
-    for (const key of ['memo:1', 'memo:2'])
       await expect
         .poll(() => lanekeeper('jobs', 'show', 'render', key), {
           timeout: 300_000,
           interval: 2_000,
         })
-        .toContain('its data was erased');
+        .toContain(outcome);
+    }
+    await send(1, 'memo:1', 'succeeded');
+    await send(3, 'memo:1', 'its data was erased');
+    await send(2, 'memo:2', 'superseded');
   }
 
   it('passes its type check and its test in memory', async () => {
