@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { days, type Json, type Queue, type Table } from '../../../lib/index.ts';
+import * as z from 'zod';
+import {
+  days,
+  defineQueue,
+  defineTable,
+  type Json,
+  type Queue,
+  type Table,
+} from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { startLocalSource } from '../../support/local-source.ts';
@@ -277,6 +285,21 @@ describe('"Messages that come twice, late or early"', () => {
     expect(readBalance(service)).toBe(700);
   });
 
+  // What "Skip a late message" describes for a handler without a job.
+  const Scan = z.object({ id: z.string(), status: z.string(), at: z.number() });
+  const parcels = defineTable({ name: 'parcels', item: Scan, partitionKey: 'id' });
+  const scans = defineQueue({
+    name: 'scans',
+    schema: Scan.extend({ eventId: z.string() }),
+    inbox: { id: ({ body }) => body.eventId },
+    uses: [parcels],
+    async handle({ body: { id, status, at } }, { tables, done }) {
+      const parcel = await tables.get(parcels, { id });
+      if (parcel && parcel.at > at) return;
+      const when = [{ at: { lte: at } }, { at: { exists: false } }];
+      return done({ writes: [{ update: parcels, key: { id }, set: { status, at }, when }] });
+    },
+  });
   const sorted = { eventId: '1', status: 'sorted', at: 99 };
   const loaded = { eventId: '2', status: 'loaded', at: 100 };
   const delivered = { eventId: '3', status: 'delivered', at: 100 };
@@ -286,7 +309,6 @@ describe('"Messages that come twice, late or early"', () => {
     ['keeps the second of two scans with the same time', [sorted, loaded, delivered]],
     ['ignores a scan that is sent again', [loaded, delivered, loaded]],
   ])('%s, without a retry', async (_, sent) => {
-    const { scans, parcels } = loadExample<{ scans: Queue; parcels: Table }>('scans.ts');
     await using local = await startLocal({ queues: [scans] });
 
     for (const scan of sent) await local.queue(scans).send({ id: 'a', ...scan }, { group: 'a' });
