@@ -34,6 +34,12 @@ export const sections: readonly Section[] = [
       "To cap how many jobs run at the same time or how often they start, pass these settings as `defineJob({ limit: { … } })`. The limit applies separately to each *limit key*, such as a customer's id.",
   },
   {
+    heading: "Settings in a job's `debounce`",
+    name: 'DebounceSettings',
+    intro:
+      'To [run only the newest job of a burst](../guides/debounce.md), pass these settings as `defineJob({ debounce: { … } })`.',
+  },
+  {
     heading: "Settings of each of a job's `schedules`",
     name: 'ScheduleSettings',
     intro:
