@@ -23,7 +23,8 @@ export type DevEvent =
 
 /**
  * How an attempt to run a job or to process a message has ended. The outcome `caught` means that one of a job's steps
- * has failed, but the job's code has caught the error and continued.
+ * has failed, but the job's code has caught the error and continued. A debounced job that is `superseded` has ended
+ * without any attempt.
  */
 export interface AttemptReport {
   readonly kind: 'outcome';
@@ -32,6 +33,7 @@ export interface AttemptReport {
     | 'succeeded'
     | 'waiting'
     | 'cancelled'
+    | 'superseded'
     | 'skipped'
     | 'retrying'
     | 'caught'

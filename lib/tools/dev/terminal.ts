@@ -39,6 +39,7 @@ const styles: Readonly<
   succeeded: { color: 'green', count: (n) => `${formatNumber(n)} succeeded` },
   waiting: { color: 'cyan', count: (n) => `${formatNumber(n)} began to wait` },
   cancelled: { color: 'cyan', count: (n) => `${formatNumber(n)} cancelled` },
+  superseded: { color: 'dim', count: (n) => `${formatNumber(n)} superseded` },
   skipped: { color: 'cyan', count: (n) => formatCount(n, 'duplicate') },
   retrying: { color: 'yellow', count: (n) => formatCount(n, 'more attempt') },
   caught: { color: 'yellow', count: (n) => formatCount(n, 'failed step') },
@@ -123,8 +124,9 @@ export class Terminal implements Disposable {
     this.setLastLine('');
   }
 
-  #showOutcome({ name, outcome, text, error, group }: AttemptReport): void {
-    const key = `${name} ${error?.id}`;
+  #getTally({ name, outcome, error }: AttemptReport): Tally {
+    // Superseded jobs have their own tally. Otherwise a burst would use up the lines, and hide the one job that runs.
+    const key = `${name} ${outcome === 'superseded' ? outcome : error?.id}`;
     const tally = this.#tallies.get(key) ?? {
       name,
       errorName: error?.name,
@@ -133,6 +135,12 @@ export class Terminal implements Disposable {
       unprinted: {},
     };
     this.#tallies.set(key, tally);
+    return tally;
+  }
+
+  #showOutcome(report: AttemptReport): void {
+    const { name, outcome, text, error, group } = report;
+    const tally = this.#getTally(report);
     this.#scheduleSummary();
     // `group` is only set if this failure blocks a group.
     const command = group && formatCommand(this.#settings, 'groups retry', [name, group]);
