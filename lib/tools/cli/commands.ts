@@ -36,6 +36,7 @@ Jobs:
   jobs retry            Run one job or many again
   jobs cancel           Cancel one job or many
   jobs erase            Erase the input, results and events of a finished job
+  jobs reset-version    Make a debounce key forget its highest version
 
 Groups of jobs or messages:
   groups show           Say what a group waits for
@@ -85,6 +86,7 @@ const loaders: Readonly<Record<string, () => Promise<Command>>> = {
   'jobs retry': async () => (await import('./jobs/change.ts')).jobsRetry,
   'jobs cancel': async () => (await import('./jobs/change.ts')).jobsCancel,
   'jobs erase': async () => (await import('./jobs/erase.ts')).jobsErase,
+  'jobs reset-version': async () => (await import('./jobs/reset-version.ts')).jobsResetVersion,
   'groups show': async () => (await import('./groups.ts')).groupsShow,
   'groups retry': async () => (await import('./groups.ts')).groupsRetry,
   'groups skip': async () => (await import('./groups.ts')).groupsSkip,

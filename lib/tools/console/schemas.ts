@@ -54,7 +54,15 @@ export const jobsQuery = v.object({
 const job = v.object({
   id: jobId,
   generation: v.number(),
-  status: v.picklist(['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled'] as const),
+  status: v.picklist([
+    'queued',
+    'running',
+    'waiting',
+    'succeeded',
+    'failed',
+    'cancelled',
+    'superseded',
+  ] as const),
 });
 const jobs: v.GenericSchema<readonly v.InferInput<typeof job>[], readonly SeenJob[]> = v.array(job);
 const retryOrCancel = v.picklist(['retry', 'cancel'] as const);
@@ -70,6 +78,7 @@ export const jobAction = v.variant('kind', [
     reuseNotifications: v.optional(v.boolean()),
   }),
   v.object({ kind: v.literal('skip'), job }),
+  v.object({ kind: v.literal('reset-version'), job, version: v.number() }),
 ] as const);
 
 export const bulkSelection = v.object({

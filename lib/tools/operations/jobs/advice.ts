@@ -13,15 +13,17 @@ import { isQueuePaused } from '../queues/queues.ts';
 import type { Source } from '../source.ts';
 import { code, link, listPresent, say, type Text } from '../text.ts';
 import { hasUnfinishedList, warnOfUnfinishedJob } from '../unfinished-lists.ts';
+import { isOutdated, type KeyState, outdatedWarning } from './debounce.ts';
 import { nameFailure } from './phrases.ts';
 
 /** Says how to repair a failed job, with one item for each step or warning. Other jobs get at most a warning. */
-export function adviseOnRepair(job: JobRow): readonly Text[] {
+export function adviseOnRepair(job: JobRow, keyState?: KeyState): readonly Text[] {
   if (job.erasedAt !== undefined) return [];
   // A list that a worker is submitting right now is no reason to warn.
   if (job.reason === 'retry' || job.status === 'cancelled')
     return listPresent(warnOfUnfinishedJob(job));
   if (job.status !== 'failed') return [];
+  if (isOutdated(job, keyState)) return listPresent(warnOfUnfinishedJob(job), outdatedWarning);
   const hasFailedChildren = nameFailure(job) === 'child-failed';
   return listPresent(
     warnOfUnfinishedJob(job),

@@ -21,7 +21,7 @@ export function DataCard({ job, access }: { job: JobSummary; access: DataAccess 
       <Revealed access={access} label={`Show input and ${result}`}>
         {(data) => (
           <>
-            <Input input={data.input} />
+            <Input job={job} input={data.input} />
             <Output job={job} data={data} />
             <Value title="Progress" value={data.progress} />
             {data.notifications.map(({ id, name, data }) => (
@@ -37,7 +37,8 @@ export function DataCard({ job, access }: { job: JobSummary; access: DataAccess 
   );
 }
 
-function Input({ input }: Pick<JobData, 'input'>) {
+function Input({ job, input }: { job: JobSummary; input: JobData['input'] }) {
+  if (job.supersededBy) return <p class="note">A superseded job doesn't keep its input.</p>;
   if (input === undefined) return <p class="note">It was erased.</p>;
   if (input.kind === 'failed') return <Unreadable subject="the input" reason={input.reason} />;
   return <Json value={input.value} />;

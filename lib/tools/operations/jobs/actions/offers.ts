@@ -9,6 +9,7 @@ import { canCancel } from '../../../../jobs/client/decide-cancel.ts';
 import {
   awaitsOperator,
   canRunAgain,
+  getStatus,
   hasEnded,
   type JobRow,
 } from '../../../../jobs/row/job-row.ts';
@@ -20,19 +21,20 @@ import {
 } from '../../../../jobs/steps/forget-steps.ts';
 import { isRemoved } from '../../catalog.ts';
 import type { JobSource } from '../../source.ts';
+import { findRow, isOutdated, type KeyState } from '../debounce.ts';
 import type { Offer, SeenJob } from './requests.ts';
 import { canSkip } from './skip-wait.ts';
 
-export const toSeenJob = ({ id, generation, status }: SeenJob): SeenJob => ({
-  id,
-  generation,
-  status,
+export const toSeenJob = (job: JobRow): SeenJob => ({
+  id: job.id,
+  generation: job.generation,
+  status: getStatus(job),
 });
 
 /** Lists the actions that a job's page offers, the most useful one first. */
-export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
+export function listOffers(source: JobSource, job: JobRow, keyState?: KeyState): readonly Offer[] {
   const seen = toSeenJob(job);
-  const toContinue = listOffersToContinue(source, job);
+  const toContinue = listOffersToContinue(source, job, keyState);
   const names = source.catalog.jobs.find(({ name }) => name === job.name)?.notifications ?? [];
   // `awaitsOperator` means that the job has failed unexpectedly, so an operator may still retry it.
   const mayStillRun = !hasEnded(job) || awaitsOperator(job);
@@ -44,19 +46,27 @@ export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
   if (canNotify) offers.push({ kind: 'notify', label: 'Send notification', job: seen, names });
   if (job.status === 'running' && job.cancelRequestedAt === undefined)
     offers.push({ kind: 'retry', label: 'Force a retry', job: seen, force: true });
+  const version = findRow(keyState)?.version;
+  if (version !== undefined)
+    offers.push({ kind: 'reset-version', label: 'Reset the version', job: seen, version });
   return offers;
 }
 
 /** Lists only the actions that get a failed or waiting job moving again. */
-export function listOffersToContinue({ kind, catalog }: JobSource, job: JobRow): readonly Offer[] {
+export function listOffersToContinue(
+  { kind, catalog }: JobSource,
+  job: JobRow,
+  keyState?: KeyState,
+): readonly Offer[] {
   // A job that was removed from the config has no code left to run.
   if (isRemoved(catalog, job.name)) return [];
+  if (isOutdated(job, keyState)) return [];
   const seen = toSeenJob(job);
   const retry = (label: string): Offer => ({ kind: 'retry', label, job: seen, force: false });
   if (canRunAgain(job)) return listOffersToRunAgain(job);
   // `reason` says what a waiting job is waiting for, such as its next attempt (`retry`) or a point in time (`time`).
   if (job.reason === 'retry') return [retry('Retry now')];
-  // A job with generation 0 has never run, so it isn't sleeping, but waiting for its `startAt` time.
+  // A job with generation 0 has never run, so it isn't sleeping, but waiting for its `startAt` or its quiet time.
   const waitsForStartTime = job.reason === 'time' && job.generation === 0;
   if (waitsForStartTime) return [retry('Start now')];
 

@@ -13,6 +13,7 @@ import { type ActionOutcome, formatCommand, type Preview } from '../../action.ts
 import { formatKey } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
 import { say, type Text } from '../../text.ts';
+import { readKeyState } from '../debounce.ts';
 import {
   checkCorrection,
   checkNotification,
@@ -30,10 +31,12 @@ import {
 import {
   describeChange,
   describeNotification,
+  describeRepeatedSubmission,
   describeSkip,
   describeSubmission,
 } from './outcomes.ts';
 import type { ActionOf, JobAction } from './requests.ts';
+import { forecastReset } from './reset-version.ts';
 import { listRetryEffects } from './retry-effects.ts';
 
 export interface JobPreview extends Preview {
@@ -80,10 +83,18 @@ async function forecast(
     return { outcome: { kind: 'refused', message }, effects: [] };
   }
   if (action.kind === 'submit') return forecastSubmission(source, action, job);
+  if (action.kind === 'reset-version') return forecastReset(source.backend.store, action, job);
   // The action is *stale*, and does nothing, if the job has changed since the operator looked at it.
   const stale = describeStale(action.job, job);
   if (stale !== undefined) return { outcome: stale, effects: [] };
+  return forecastOnJob(source, action, job);
+}
 
+async function forecastOnJob(
+  source: JobSource,
+  action: Exclude<JobAction, { kind: 'submit' | 'reset-version' }>,
+  job: JobRow | undefined,
+): Promise<Forecast> {
   const now = source.backend.clock.now();
   switch (action.kind) {
     case 'retry':
@@ -109,9 +120,16 @@ async function forecastSubmission(
   job: JobRow | undefined,
 ): Promise<Forecast> {
   const request = await requireChecks(source).checkRequest(name, { key, input });
-  // Like a real submission, this throws if the key already belongs to a job with a different input.
-  if (job !== undefined) requireSameJob(job, { ...request, input: request.json });
-  return { outcome: describeSubmission(job), effects: listSubmissionEffects(request) };
+  if (job !== undefined) {
+    // Like a real submission, this throws if the key already belongs to a job with a different input.
+    requireSameJob(job, { ...request, input: request.json });
+    return { outcome: describeRepeatedSubmission(job), effects: [] };
+  }
+  const keyState = await readKeyState(source.backend.store, request);
+  return {
+    outcome: describeSubmission(request, keyState),
+    effects: listSubmissionEffects(request, keyState),
+  };
 }
 
 async function forecastChange(
@@ -129,7 +147,9 @@ async function forecastChange(
   if (job === undefined || outcome.kind !== 'done') return { outcome, effects: [] };
   if (action.kind === 'cancel')
     return { outcome, effects: await listCancelEffects(source, job, result === 'requested') };
-  const details = { hasNewInput: hasNewInput(action), from, parent: await readParent(source, job) };
+  const parent = await readParent(source, job);
+  const keyState = await readKeyState(source.backend.store, job);
+  const details = { hasNewInput: hasNewInput(action), from, parent, keyState };
   return { outcome, effects: listRetryEffects(job, details) };
 }
 
@@ -149,6 +169,11 @@ function nameAction(action: JobAction, job: JobRow | undefined): Pick<Preview, '
       return { title: `Send ${action.name} to ${name}?`, button: 'Send' };
     case 'skip':
       return { title: `Skip the wait of ${name}?`, button: 'Skip' };
+    case 'reset-version':
+      return {
+        title: `Reset the version of the debounce key of ${name}?`,
+        button: 'Reset the version',
+      };
     case 'retry':
       if (hasNewInput(action))
         return { title: `Retry ${name} with another input?`, button: 'Retry' };
@@ -200,6 +225,8 @@ function formatJobCommand(
       };
       return formatCommand(source, `jobs ${kind}`, jobArguments, options);
     }
+    case 'reset-version':
+      return formatCommand(source, 'jobs reset-version', jobArguments);
     case 'skip':
       return undefined;
     default:
