@@ -21,7 +21,7 @@ export const product = v.object({
 
 export type Product = v.InferOutput<typeof product>;
 
-export type IndexJob = Job<'index', Product, void> & Debounced;
+type IndexJob = Job<'index', Product, void> & Debounced;
 
 export const debounce = {
   key: ({ id }: Product) => id,

@@ -46,16 +46,22 @@ export const isDebounced = (job: JobRow): job is DebouncedJob => job.debounce !=
 
 export const isRanked = (job: JobRow): job is RankedJob => job.debounce?.rank !== undefined;
 
-/** Returns the job if it has a rank, and has neither started nor ended. Only such a job can still be superseded. */
-export const asPending = (job: JobRow | undefined): RankedJob | undefined =>
-  job && isRanked(job) && job.generation === 0 && !hasEnded(job) ? job : undefined;
+/** Whether a job has neither started nor ended. Only such a job can still be superseded. */
+export const isPending = (job: JobRow): boolean => job.generation === 0 && !hasEnded(job);
 
-const getRowKey = ({ name, debounce }: DebouncedJob): RowKey => debounceRowKey(name, debounce.hash);
+/** Returns the job if it is pending and has a rank. */
+export const asPending = (job: JobRow | undefined): RankedJob | undefined =>
+  job && isRanked(job) && isPending(job) ? job : undefined;
+
+/** The fields of a job, or of a request to submit one, that identify its debounce row. */
+type RowOwner = Pick<DebouncedJob, 'name' | 'debounce'>;
+
+const getRowKey = ({ name, debounce }: RowOwner): RowKey => debounceRowKey(name, debounce.hash);
 
 /** Reads the debounce row of a job's key. */
 export async function readDebounceRow(
   store: Store,
-  job: DebouncedJob,
+  job: RowOwner,
 ): Promise<DebounceRow | undefined> {
   return (await store.read(tables.jobs, getRowKey(job))) as DebounceRow | undefined;
 }

@@ -30,7 +30,7 @@ export function createJobChecks(jobs: readonly Job[], source?: Source): JobCheck
       // The catalog describes the deployed jobs. If the deployment doesn't publish it, we have inferred it from
       // environment variables. The jobs' groups are then unknown, so we can't compare them.
       if (source && !source.catalog.isInferred)
-        requireSameGroupAndLimit(source, createCatalogJob(definition));
+        requireSameWaits(source, createCatalogJob(definition));
       return checkRequest(definition, request);
     },
     checkNotification: async (name, request) => prepareNotification(findDefinition(name), request),
@@ -38,11 +38,11 @@ export function createJobChecks(jobs: readonly Job[], source?: Source): JobCheck
 }
 
 /**
- * Throws unless the local config gives a job the same group and limit as the deployed code does. A job gets both from
- * the process that submits it. If the operator has loaded the config of another stage, the job could therefore join a
- * differently named group, and run without waiting for the earlier jobs of its real group.
+ * Throws unless the local config gives a job the same group, limit and debounce as the deployed code does. A job gets
+ * them from the process that submits it. If the operator has loaded the config of another stage, the job could therefore
+ * join a differently named group, and run without waiting for the earlier jobs of its real group.
  */
-function requireSameGroupAndLimit({ kind, name, catalog }: Source, local: CatalogJob): void {
+function requireSameWaits({ kind, name, catalog }: Source, local: CatalogJob): void {
   const place = kind === 'dev' ? 'dev' : `the deployment "${name}"`;
   const advice = `You may have loaded the config of another stage. Use the same code, --config and variables as ${place}`;
   const deployed = catalog.jobs.find((job) => job.name === local.name);
@@ -51,7 +51,7 @@ function requireSameGroupAndLimit({ kind, name, catalog }: Source, local: Catalo
       'job-unknown',
       `your config has the job "${local.name}", but ${place} has only ${JSON.stringify(selectJobNames(catalog))}. ${advice}`,
     );
-  for (const format of [formatGroup, formatLimit])
+  for (const format of [formatGroup, formatLimit, formatDebounce])
     if (format(local) !== format(deployed))
       throw fatal(
         'config-differs',
@@ -65,4 +65,9 @@ function formatLimit({ limit }: CatalogJob): string {
   if (!limit) return 'no limit';
   const rate = limit.interval ? `a start every ${limit.interval} ms` : 'no rate';
   return `the limit "${limit.name}" (concurrency ${limit.concurrency}, ${rate}, ${limit.hasKey ? 'a key' : 'no key'})`;
+}
+
+function formatDebounce({ debounce }: CatalogJob): string {
+  if (!debounce) return 'no debounce';
+  return `a debounce (quiet ${debounce.quiet} ms, maxWait ${debounce.maxWait} ms, ${debounce.hasVersion ? 'a version' : 'no version'})`;
 }

@@ -9,7 +9,6 @@ import type { Store } from '../../../core/ports/store.ts';
 import { parseErrorName } from '../../../core/stored/error-ids.ts';
 import type { Instant } from '../../../core/time.ts';
 import {
-  type DebouncedJob,
   type DebounceRow,
   isPending,
   isRanked,
@@ -27,11 +26,10 @@ export type KeyState = ReadResult<DebounceRow | undefined> | undefined;
 /** Reads the debounce row for a job or for a request to submit one. Without a `debounce`, this makes no request. */
 export async function readKeyState(
   store: Store,
-  job: Pick<JobState, 'name' | 'debounce'>,
+  { name, debounce }: Pick<JobState, 'name' | 'debounce'>,
 ): Promise<KeyState> {
-  if (job.debounce === undefined) return undefined;
-  // The key of the row depends only on these two fields.
-  return tryRead(async () => success(await readDebounceRow(store, job as DebouncedJob)));
+  if (debounce === undefined) return undefined;
+  return tryRead(async () => success(await readDebounceRow(store, { name, debounce })));
 }
 
 export const findRow = (state: KeyState): DebounceRow | undefined =>

@@ -10,7 +10,7 @@ import {
   isDebounced,
   isPending,
   readDebounceRow,
-  readRankedJob,
+  readJobOfKey,
 } from '../../../../jobs/debounce/debounce-row.ts';
 import { resetVersion } from '../../../../jobs/debounce/reset-version.ts';
 import type { Engine } from '../../../../jobs/engine/engine.ts';
@@ -53,7 +53,7 @@ export async function forecastReset(
   const decision = await decideReset(store, action, namedJob);
   if (decision.kind === 'stop') return { outcome: decision.outcome, effects: [] };
   const { job, row } = decision;
-  const newest = await readRankedJob(store, job, row.key);
+  const newest = await readJobOfKey(store, job, row.key);
   const newestLink = linkJobWithKey(job, row.key);
   const effects = listPresent(
     say`The next job with this debounce key counts as the newest, whatever its version is. So an old update that arrives late could run too, and overwrite newer data.`,
