@@ -159,6 +159,7 @@ const benchmarks = {
     "the time that is left when a handler hangs, with Lambda's share of a core",
     `${node} bench/deadline/main.ts`,
   ),
+  debounce: choice('the cost and the delay of a debounced burst', `${node} bench/debounce/main.ts`),
   latency: choice(
     'the time from a submission to its consumer',
     `${node} bench/latency/main.ts`,
