@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import {
   CloudFormationClient,
   DescribeStacksCommand,
@@ -5,6 +6,9 @@ import {
 } from '@aws-sdk/client-cloudformation';
 
 export const stackName = 'lanekeeper-shop-dev';
+
+/** The file to which record-requests.ts appends the requests of the stack's functions. */
+export const callsFile = resolve('cdk.out/deployed-calls');
 
 /** The physical names of the stack's resources. */
 export interface ResourceNames {
