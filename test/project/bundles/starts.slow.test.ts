@@ -23,15 +23,17 @@ interface Definitions {
 const inContainer = "runOn: 'container'";
 const longestRetry = 'retry: { maxAttempts: 999, maxDelay: hours(12), maxUnavailable: hours(37) }';
 const shortestRetry = 'retry: { maxAttempts: 1, baseDelay: 1, maxDelay: 1, maxUnavailable: 0 }';
+const longestDebounce = 'debounce: { key: String, quiet: days(366), maxWait: days(366) }';
+const shortestDebounce =
+  'debounce: { key: String, version: Number, quiet: seconds(1), maxWait: seconds(1) }';
 const projection =
   "handle: undefined, projections: [deltaProjection({ name: 'sum', events: bill, table: 'sums', change() {} })]";
 
 const onLambda: Definitions = {
   jobs: {
     bill: "timeout: seconds(3), group: String, limit: { concurrency: 1 }, retention: days(8), schedules: { daily: { cron: '@daily', input: null } }",
-    brief: "sharedQueue: 'shared', timeout: seconds(3.5)",
-    lengthy:
-      "sharedQueue: 'shared', timeout: minutes(30), retry: { maxAttempts: 5000, maxUnavailable: days(7) }, uses: [bill, prices]",
+    brief: `sharedQueue: 'shared', timeout: seconds(3.5), ${shortestDebounce}`,
+    lengthy: `sharedQueue: 'shared', timeout: minutes(30), retry: { maxAttempts: 5000, maxUnavailable: days(7) }, uses: [bill, prices], ${longestDebounce}`,
   },
   queues: {
     longest: `${longestRetry}, timeout: minutes(30), margin: minutes(29), poison: 'block', inbox: true, uses: [bill, prices, postgres]`,
@@ -53,7 +55,9 @@ const createLambdaProps = (stack: Stack): LanekeeperProps => ({
 });
 
 const inContainers: Definitions = {
-  jobs: { bill: `${inContainer}, timeout: hours(11), group: String, uses: [prices, postgres]` },
+  jobs: {
+    bill: `${inContainer}, timeout: hours(11), group: String, uses: [prices, postgres], ${longestDebounce}`,
+  },
   queues: {
     longest: `${inContainer}, ${longestRetry}, timeout: hours(11), margin: hours(10), uses: [bill]`,
     shortest: `${inContainer}, ${shortestRetry}, timeout: seconds(3), fifo: false, concurrency: 1`,
