@@ -31,7 +31,7 @@ export async function buildProject(folder = copySample()): Promise<string> {
   return folder;
 }
 
-/** Gives the config two more jobs, a queue and PostgreSQL, with each setting that has an effect on the deployment. */
+/** Gives the config three more jobs, a queue and PostgreSQL, with each setting that has an effect on the deployment. */
 export function extendConfig(folder: string): void {
   const definitions = `
     import { defineJob, defineQueue, defineTable, hours, minutes } from 'lanekeeper';
@@ -55,14 +55,15 @@ export function extendConfig(folder: string): void {
       run: (job) => job.commit('open', [{ put: accounts, item: { id: 7 } }]),
     });
     export const archive = defineJob({ name: 'archive', input: z.null(), timeout: hours(2), runOn: 'container', async run() {} });
-    export const sales = defineQueue({ name: 'sales', fifo: false, schema: item, uses: [accounts.readOnly, invoice, postgres], async handle() {} });`;
+    export const reindex = defineJob({ name: 'reindex', input: item, debounce: { key: ({ id }) => String(id), quiet: minutes(1), maxWait: hours(1) }, async run() {} });
+    export const sales = defineQueue({ name: 'sales', fifo: false, schema: item, uses: [accounts.readOnly, invoice, reindex, postgres], async handle() {} });`;
   const config = `
     import { catalogue } from './functions/export/catalogue.ts';
     import { exportJob } from './functions/export/job.ts';
     import { requests } from './functions/export/queue.ts';
     import { payout } from './functions/payouts/payout.ts';
-    import { archive, invoice, postgres, sales } from './more.ts';
-    export default { postgres, jobs: [exportJob, payout, invoice, archive], queues: [requests, sales], consumers: [catalogue] };`;
+    import { archive, invoice, postgres, reindex, sales } from './more.ts';
+    export default { postgres, jobs: [exportJob, payout, invoice, archive, reindex], queues: [requests, sales], consumers: [catalogue] };`;
   writeFileSync(join(folder, 'more.ts'), definitions);
   writeFileSync(join(folder, 'lanekeeper.config.ts'), config);
 }
