@@ -33,6 +33,7 @@ jobs:
           - npm run bench -- batch
           - npm run bench -- cold
           - npm run bench -- deadline
+          - npm run bench -- debounce
           - npm run bench -- latency
           - npm run bench -- postgres
           - npm run bench -- worker
