@@ -10,6 +10,10 @@ export function toRecordedJob(row: Row | undefined): JobRow | undefined {
   return row !== undefined && isJobRow(row) ? parseJobRow(row) : undefined;
 }
 
+/** Whether a row, or the key of a row, is the one that names the newest job of a debounce key. */
+export const isDebounceRow = ({ pk, sk }: Row): boolean =>
+  sk === 'debounce' && String(pk).startsWith('job#');
+
 export const isProgressWrite = (write: StoreWrite): boolean =>
   write.kind === 'update' && 'progress' in (write.set ?? {});
 

@@ -15,12 +15,13 @@ import { counterKey } from '../../core/stored/semaphore-keys.ts';
 import { isUserRecordField } from '../../core/stored/step-keys.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/row/job-row.ts';
+import { getStatus, type JobRow } from '../../jobs/row/job-row.ts';
 import { findCommitPoints } from '../faults/fault-points.ts';
 import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect, EffectOf } from '../recorder.ts';
 import {
   findFailedConditions,
+  isDebounceRow,
   isProgressWrite,
   isRenewalWrite,
   toRecordedJob,
@@ -146,7 +147,7 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
   const others = commit.writes.length === 1 ? '' : ` with ${commit.writes.length - 1} more`;
   return {
     target: job === undefined ? `table ${write.table}` : `job ${job.name} ${job.key}`,
-    text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}`,
+    text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}${formatDebounceChanges(commit, index)}`,
     // These writes are bookkeeping. `mark-reconciled` records that a job has nothing left to send, and a counter row
     // hands out positions in a group, or start times under a rate limit.
     isDetail: point === 'mark-reconciled' || String(write.key['sk']).startsWith(counterKey),
@@ -170,9 +171,18 @@ function formatWrite(write: StoreWrite): string {
   const records = updatedFields.filter(isUserRecordField);
   if (records.length > 0) return `saves ${records.join(', ').replaceAll('#', ' ')}`;
   if (isProgressWrite(write)) return 'reports progress';
+  if (isDebounceRow(write.key)) return formatDebounceWrite(write, updatedFields);
+  if (updatedFields.includes('supersededBy')) return 'supersedes';
+  if (updatedFields.includes('debounce')) return 'keeps it as the newest of its debounce key';
   // Adding an `s` turns the kind of write into a verb, such as `puts` or `deletes`.
   if (!isJobRow(write.key)) return `${write.kind}s ${listKeyValues(write.key)[0]}`;
   return write.kind === 'put' ? 'submits' : `${write.kind}s`;
+}
+
+function formatDebounceWrite({ kind }: StoreWrite, updatedFields: readonly string[]): string {
+  if (kind === 'delete') return 'forgets a debounce key';
+  if (updatedFields.includes('lowestRank')) return 'bars the older jobs of a debounce key';
+  return 'resets the version of a debounce key';
 }
 
 function formatResult(
@@ -186,13 +196,25 @@ function formatResult(
   return `, REFUSED by ${guards.join(', ')}${formatRow(row)}`;
 }
 
+/** Names what a transaction does to other jobs of the same debounce key, which get no line of their own. */
+function formatDebounceChanges({ oldRows, newRows }: EffectOf<'commit'>, index: number): string {
+  const changes = newRows.map((row, other) => {
+    const job = other === index || row === oldRows[other] ? undefined : toRecordedJob(row);
+    if (job?.supersededBy) return `, and supersedes ${job.key}`;
+    const hasReceivedTurn = job?.debounce?.mustRun && toRecordedJob(newRows[index])?.supersededBy;
+    return hasReceivedTurn ? `, and passes its turn on to ${job.key}` : '';
+  });
+  return changes.join('');
+}
+
 function formatRow(row: Row | undefined): string {
   const job = toRecordedJob(row);
   if (job === undefined) return '';
-  return `: ${job.status}${formatCause(job)}, generation ${job.generation}, version ${job.version}`;
+  return `: ${getStatus(job)}${formatCause(job)}, generation ${job.generation}, version ${job.version}`;
 }
 
-function formatCause({ status, reason, failure }: JobRow): string {
+function formatCause({ status, reason, failure, supersededBy }: JobRow): string {
+  if (supersededBy) return ` by ${supersededBy.key}`;
   // A failed job has no `failure` if its data has been erased.
   if (status === 'failed' && failure) return ` (${failure.code}: ${failure.message})`;
   if (reason === 'retry' && failure) return ` (retry after ${failure.code})`;
