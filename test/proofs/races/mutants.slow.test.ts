@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { applyEdits, type Edit } from '../mutant-edits.ts';
 import { listEdits, mutants } from './mutants.ts';
 
-const testFiles = ['semaphores', 'reconcile', 'children'];
+const testFiles = ['semaphores', 'reconcile', 'children', 'debounce'];
 
 /** Bundles the tests of the races with a changed copy of `lib/`, and returns them by their names. */
 async function loadRaces(edits: readonly Edit[]) {
