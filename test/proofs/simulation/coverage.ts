@@ -1,12 +1,17 @@
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
+import { debounceCases } from './checkers/check-debounce.ts';
 import { coveredByTests } from './covered-by-tests.ts';
 import { listSourceCounters } from './instrument.ts';
+import type { ScenarioName } from './scenarios.ts';
 
 /** How often each case occurred, by names such as `fault crash` or `guard version`. */
 export type Counts = Readonly<Record<string, number>>;
 
 /** Shorter runs may miss a rare case by chance, so their coverage is not checked. */
 export const minSeedsForCoverage = 2_000;
+
+/** The scenario `debounce` has fewer cases to reach. */
+export const minSeedsByScenario = { mixed: minSeedsForCoverage, debounce: 1_000 };
 
 const responses = [
   'commit committed',
@@ -29,9 +34,21 @@ export function listCases(): readonly string[] {
   ];
 }
 
+const isDebounceCase = (name: string): boolean =>
+  /^(result jobs\/debounce\/|guard (newest-job|not-overtaken)$)/.test(name);
+
+/** Lists the cases that a scenario is meant to reach. */
+function listCasesOf(scenario: ScenarioName): readonly string[] {
+  if (scenario === 'mixed') return listCases().filter((name) => !isDebounceCase(name));
+  return [
+    ...listCases().filter((name) => isDebounceCase(name) || name.startsWith('fault ')),
+    ...debounceCases.map((name) => `debounce ${name}`),
+  ];
+}
+
 /** Finds the cases that no seed reached and that no test is listed for. */
-export function findUncoveredCases(counts: Counts): readonly string[] {
-  return listCases().filter((name) => !counts[name] && !(name in coveredByTests));
+export function findUncoveredCases(counts: Counts, scenario: ScenarioName): readonly string[] {
+  return listCasesOf(scenario).filter((name) => !counts[name] && !(name in coveredByTests));
 }
 
 /** If a case is expected in this many seeds, other seeds miss it once in 20,000 runs. */
@@ -44,15 +61,20 @@ const definitions = [
 ];
 
 /** Finds the cases that so few seeds reached that any change to the plans could lose them. */
-export function findRareCases(seedCounts: Counts): readonly string[] {
-  return listCases()
+export function findRareCases(seedCounts: Counts, scenario: ScenarioName): readonly string[] {
+  return listCasesOf(scenario)
     .filter((name) => !(name in coveredByTests) && !definitions.includes(name))
     .filter((name) => seedCounts[name] && seedCounts[name] < minSeedsPerCase);
 }
 
 /** Finds the cases that a test is listed for, although enough seeds reached them. */
-export function findNeedlessExemptions(seedCounts: Counts): readonly string[] {
-  return Object.keys(coveredByTests).filter((name) => (seedCounts[name] ?? 0) >= minSeedsPerCase);
+export function findNeedlessExemptions(
+  seedCounts: Counts,
+  scenario: ScenarioName,
+): readonly string[] {
+  return listCasesOf(scenario).filter(
+    (name) => name in coveredByTests && (seedCounts[name] ?? 0) >= minSeedsPerCase,
+  );
 }
 
 const headings = {
@@ -60,6 +82,7 @@ const headings = {
   response: 'Responses of services',
   guard: 'Guards that refused a write',
   telemetry: 'Telemetry events',
+  debounce: 'Debouncing',
 };
 
 const lineWidth = 110;
@@ -68,10 +91,10 @@ export function formatCounts(counts: Counts): string {
   const results = Object.keys(counts).filter((name) => name.startsWith('result '));
   const modules = [...new Set(results.map((name) => name.split(' ')[1]))].sort();
   return [
-    ...Object.entries(headings).flatMap(([prefix, heading]) => [
-      `${heading}:`,
-      ...wrapLines(formatEntries(counts, `${prefix} `)),
-    ]),
+    ...Object.entries(headings).flatMap(([prefix, heading]) => {
+      const lines = wrapLines(formatEntries(counts, `${prefix} `));
+      return lines.length > 0 ? [`${heading}:`, ...lines] : [];
+    }),
     'Result kinds by module (a seed that runs twice counts twice):',
     ...wrapLines(
       modules.map((name) => `${name}: ${formatEntries(counts, `result ${name} `).join(', ')}`),

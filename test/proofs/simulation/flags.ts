@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
-import { minSeedsForCoverage } from './coverage.ts';
+import { minSeedsByScenario } from './coverage.ts';
+import type { ScenarioName } from './scenarios.ts';
 
 export type Flags = ReturnType<typeof parseFlags>;
 
@@ -8,7 +9,8 @@ export function parseFlags(args: readonly string[]) {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      seeds: { type: 'string', default: String(minSeedsForCoverage) },
+      scenario: { type: 'string', default: 'mixed' },
+      seeds: { type: 'string' },
       first: { type: 'string', default: '1' },
       threads: { type: 'string', default: '2' },
       once: { type: 'boolean', default: false },
@@ -20,13 +22,20 @@ export function parseFlags(args: readonly string[]) {
   });
   if (values.trace && values.seed === undefined && values.plan === undefined)
     throw new Error('--trace prints a single run, so it needs --seed N or --plan FILE');
+  const scenario = parseScenario(values.scenario);
   return {
     ...values,
-    seeds: parseInteger('seeds', values.seeds, 1, 1e7),
+    scenario,
+    seeds: parseInteger('seeds', values.seeds ?? String(minSeedsByScenario[scenario]), 1, 1e7),
     first: parseInteger('first', values.first, 0),
     threads: parseInteger('threads', values.threads, 1, 64),
     seed: values.seed === undefined ? undefined : parseInteger('seed', values.seed, 0),
   };
+}
+
+function parseScenario(text: string): ScenarioName {
+  if (text === 'mixed' || text === 'debounce') return text;
+  throw new Error(`--scenario must be mixed or debounce, got "${text}"`);
 }
 
 function parseInteger(flag: string, text: string, min: number, max = 1e9): number {

@@ -7,7 +7,7 @@ import ts from 'typescript';
 
 const folders = ['core/failures', 'core/invocation', 'core/ports', 'batch', 'jobs', 'queues'];
 
-const conditionKinds = ['absent', 'present', 'equals', 'less', 'greater', 'any'];
+const conditionKinds = ['absent', 'present', 'equals', 'less', 'at-most', 'greater', 'any'];
 const writeKinds = ['put', 'update', 'delete', 'check'];
 
 /**

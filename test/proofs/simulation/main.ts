@@ -1,4 +1,4 @@
-// `npm run simulate` runs scenario/scenario.ts under random faults. docs/contributing/testing.md says when to run it.
+// `npm run simulate` runs one of scenarios.ts under random faults. docs/contributing/testing.md says when to run it.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { formatDiagram, formatTrace } from '../../../lib/local/simulation/format-trace.ts';
 import { type Plan, planRun } from '../../../lib/local/simulation/plan.ts';
@@ -11,13 +11,12 @@ import {
   findRareCases,
   findUncoveredCases,
   formatCounts,
-  minSeedsForCoverage,
+  minSeedsByScenario,
 } from './coverage.ts';
 import { type Flags, parseFlags } from './flags.ts';
 import { type Report, runSeeds } from './run-seeds.ts';
 import { runPlanTwice } from './run-twice.ts';
-import type { Action } from './scenario/actions.ts';
-import { scenario } from './scenario/scenario.ts';
+import { type ScenarioName, scenarios } from './scenarios.ts';
 
 const reportFolder = 'reports/simulation';
 const maxFailuresShown = 3;
@@ -35,14 +34,15 @@ try {
 /** Returns whether all checks passed. */
 function simulate(flags: Flags): Promise<boolean> {
   const { seed, plan } = flags;
+  const scenario = scenarios[flags.scenario];
   if (seed !== undefined) return simulatePlan(`seed-${seed}`, planRun(scenario, seed), flags);
   if (plan !== undefined)
     return simulatePlan('plan', JSON.parse(readFileSync(plan, 'utf8')), flags);
   return simulateSeeds(flags);
 }
 
-async function simulatePlan(name: string, plan: Plan<Action>, flags: Flags): Promise<boolean> {
-  const { violation, lines } = await runPlanTwice(scenario, plan);
+async function simulatePlan(name: string, plan: Plan<unknown>, flags: Flags): Promise<boolean> {
+  const { violation, lines } = await runPlanTwice(scenarios[flags.scenario], plan);
   if (violation !== undefined) {
     console.log(`${name} failed: ${violation}`);
     await shrinkAndSave(name, plan, flags);
@@ -56,13 +56,14 @@ async function simulatePlan(name: string, plan: Plan<Action>, flags: Flags): Pro
 async function simulateSeeds(flags: Flags): Promise<boolean> {
   const { seeds, failures, counts, seedCounts } = await runSeeds(flags, printProgress);
   if (!flags.bail) console.log(formatCounts(counts));
-  const isCovered = flags.bail || checkCoverage(seeds, seedCounts);
+  const isCovered = flags.bail || checkCoverage(flags.scenario, seeds, seedCounts);
   console.log(
     `\n${seeds} of ${flags.seeds} seeds, each run ${flags.once ? 'once' : 'twice'}, in ${formatRunTime()}: ${failures.length} violations`,
   );
   for (const { seed, violation } of failures.slice(0, maxFailuresShown)) {
     console.log(`\nseed ${seed} failed: ${violation}`);
-    if (!flags.bail) await shrinkAndSave(`seed-${seed}`, planRun(scenario, seed), flags);
+    if (!flags.bail)
+      await shrinkAndSave(`seed-${seed}`, planRun(scenarios[flags.scenario], seed), flags);
   }
   return failures.length === 0 && isCovered;
 }
@@ -74,18 +75,18 @@ function printProgress({ seeds, failures }: Report): void {
   console.log(`${seeds} seeds after ${formatRunTime()}. Failed seeds: ${failedSeeds}`);
 }
 
-function checkCoverage(seeds: number, seedCounts: Counts): boolean {
-  if (seeds < minSeedsForCoverage) {
-    console.log(`\nCoverage is only checked with ${minSeedsForCoverage} seeds or more.`);
+function checkCoverage(scenario: ScenarioName, seeds: number, seedCounts: Counts): boolean {
+  if (seeds < minSeedsByScenario[scenario]) {
+    console.log(`\nCoverage is only checked with ${minSeedsByScenario[scenario]} seeds or more.`);
     return true;
   }
-  const needless = findNeedlessExemptions(seedCounts);
+  const needless = findNeedlessExemptions(seedCounts, scenario);
   if (needless.length > 0)
     console.log(`\nReached, although listed in covered-by-tests.ts: ${needless.join(', ')}`);
-  const rare = findRareCases(seedCounts).map((name) => `${name} (${seedCounts[name]})`);
+  const rare = findRareCases(seedCounts, scenario).map((name) => `${name} (${seedCounts[name]})`);
   if (rare.length > 0)
     console.log(`\nReached by few seeds, so give them a workload: ${rare.join(', ')}`);
-  const uncovered = findUncoveredCases(seedCounts);
+  const uncovered = findUncoveredCases(seedCounts, scenario);
   if (uncovered.length === 0) return true;
   console.log(`\nNEVER REACHED: ${uncovered.join(', ')}`);
   console.log('Extend the scenario, or name a test in test/proofs/simulation/covered-by-tests.ts.');
@@ -98,7 +99,12 @@ function formatRunTime(): string {
 }
 
 /** Prints the smallest plan that still fails, and saves it with its sequence diagram. */
-async function shrinkAndSave(name: string, failingPlan: Plan<Action>, flags: Flags): Promise<void> {
+async function shrinkAndSave(
+  name: string,
+  failingPlan: Plan<unknown>,
+  flags: Flags,
+): Promise<void> {
+  const scenario = scenarios[flags.scenario];
   const plan = await shrinkPlan(scenario, failingPlan);
   const { actions, faults } = plan;
   const { violation = 'its two runs differ', lines } = await runPlan(scenario, plan);

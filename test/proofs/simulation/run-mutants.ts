@@ -4,10 +4,11 @@ import pLimit from 'p-limit';
 import { planRun } from '../../../lib/local/simulation/plan.ts';
 import { runPlan } from '../../../lib/local/simulation/run.ts';
 import { minSeedsForCoverage } from './coverage.ts';
+import { debounceMutants } from './debounce/mutants.ts';
 import { mutants } from './mutants.ts';
 import { type SeedReport, startWorker } from './run-seeds.ts';
-import { scenario } from './scenario/scenario.ts';
 import { findTurn } from './scenario/workloads.ts';
+import { type ScenarioName, scenarios } from './scenarios.ts';
 
 const lastSeed = 20_000;
 const maxSeedsPerMutant = 500;
@@ -33,14 +34,15 @@ console.log(`\n${caught} of ${names.length} mutants were caught`);
 process.exitCode = caught === names.length ? 0 : 1;
 
 async function findCatches(mutant: string): Promise<readonly SeedReport[]> {
-  const worker = startWorker({ seeds: selectSeeds(mutant), once: true, mutant });
+  const scenario = mutant in debounceMutants ? 'debounce' : 'mixed';
+  const worker = startWorker({ scenario, seeds: selectSeeds(mutant), once: true, mutant });
   const catches: SeedReport[] = [];
   for await (const [report] of on(worker, 'message', { close: ['exit'] })) {
     if (report.violation !== undefined) catches.push(report);
     if (catches.length === wantedCatches) break;
   }
   await worker.terminate();
-  for (const { seed } of catches) await checkWithoutMutant(seed);
+  for (const { seed } of catches) await checkWithoutMutant(scenario, seed);
   return catches;
 }
 
@@ -52,14 +54,15 @@ function selectSeeds(mutant: string): readonly number[] {
 }
 
 /** A seed that fails anyway would seem to catch every mutant. */
-async function checkWithoutMutant(seed: number): Promise<void> {
+async function checkWithoutMutant(name: ScenarioName, seed: number): Promise<void> {
+  const scenario = scenarios[name];
   const { violation } = await runPlan(scenario, planRun(scenario, seed));
   if (violation !== undefined)
     throw new Error(`seed ${seed} fails without a mutant, so fix that first: ${violation}`);
 }
 
 function formatCatches(catches: readonly SeedReport[]): string {
-  const advice = 'so give it a better workload in scenario/workloads.ts';
+  const advice = 'so give it a better workload in its scenario’s workloads.ts';
   if (catches.length === 0) return `SURVIVED, ${advice}`;
   const seeds = catches.map(({ seed }) => seed);
   const isRare = seeds.filter((seed) => seed <= minSeedsForCoverage).length < wantedCatches;

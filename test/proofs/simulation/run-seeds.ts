@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { Flags } from './flags.ts';
+import type { ScenarioName } from './scenarios.ts';
 
 /** The results of some seeds. */
 export interface Report {
@@ -19,6 +20,7 @@ export interface SeedReport {
 
 /** The seeds of one thread. */
 export interface WorkerTask {
+  readonly scenario: ScenarioName;
   readonly seeds: readonly number[];
   /** Whether each seed runs once instead of twice. */
   readonly once: boolean;
@@ -29,10 +31,14 @@ export interface WorkerTask {
 /** Runs seeds on several threads, and calls `onProgress` after each seed. */
 export async function runSeeds(flags: Flags, onProgress: (total: Report) => void): Promise<Report> {
   const total: Report = { seeds: 0, failures: [], counts: {}, seedCounts: {} };
-  const { first, threads } = flags;
+  const { scenario, first, threads } = flags;
   const seeds = Array.from({ length: flags.seeds }, (_, index) => first + index);
   const workers = Array.from({ length: threads }, (_, index) =>
-    startWorker({ seeds: seeds.filter((seed) => seed % threads === index), once: flags.once }),
+    startWorker({
+      scenario,
+      seeds: seeds.filter((seed) => seed % threads === index),
+      once: flags.once,
+    }),
   );
   for (const worker of workers)
     worker.on('message', (report: SeedReport) => {

@@ -20,13 +20,20 @@ describe('the coverage check', () => {
     const reached = cases.filter((name) => !unreached.includes(name) && !(name in coveredByTests));
     const counts = Object.fromEntries(reached.map((name) => [name, 1]));
 
-    expect(findUncoveredCases(counts)).toEqual(unreached);
+    expect(findUncoveredCases(counts, 'mixed')).toEqual(unreached);
+  });
+
+  it('expects the cases of debouncing only from the scenario that has debounced jobs', () => {
+    const ownCases = ['guard newest-job', 'debounce placeholders'];
+
+    expect(findUncoveredCases({}, 'debounce')).toEqual(expect.arrayContaining(ownCases));
+    expect(findUncoveredCases({}, 'mixed').filter((name) => ownCases.includes(name))).toEqual([]);
   });
 
   it('reports the cases that fewer than ten seeds reached, unless a test covers them', () => {
     const seedCounts = { 'guard version': 9, 'guard status': 10, 'guard lease': 1 };
 
-    expect(findRareCases(seedCounts)).toEqual(['guard version']);
+    expect(findRareCases(seedCounts, 'mixed')).toEqual(['guard version']);
   });
 
   it.each(Object.entries(coveredByTests))(
@@ -53,6 +60,7 @@ describe('npm run simulate', () => {
     [['--seeds', '0'], '--seeds must be an integer from 1 to 10000000, got "0"'],
     [['--seed', 'x'], '--seed must be an integer from 0 to 1000000000, got "x"'],
     [['--threads', '65'], '--threads must be an integer from 1 to 64, got "65"'],
+    [['--scenario', 'x'], '--scenario must be mixed or debounce, got "x"'],
     [['--trace'], 'it needs --seed N or --plan FILE'],
     [['--sedes', '3'], "Unknown option '--sedes'"],
   ])('rejects %j', (args, message) => {

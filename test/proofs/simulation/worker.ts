@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { installMutant } from './mutants.ts';
 import type { SeedReport, WorkerTask } from './run-seeds.ts';
 
-const { seeds, once, mutant } = workerData as WorkerTask;
+const { scenario: name, seeds, once, mutant } = workerData as WorkerTask;
 if (mutant !== undefined) installMutant(mutant);
 // Instrumenting loads the TypeScript compiler, which takes longer than catching most mutants.
 const resultCounts =
@@ -14,7 +14,7 @@ const resultCounts =
 const { planRun } = await import('../../../lib/local/simulation/plan.ts');
 const { runPlan } = await import('../../../lib/local/simulation/run.ts');
 const { runPlanTwice } = await import('./run-twice.ts');
-const { scenario } = await import('./scenario/scenario.ts');
+const scenario = (await import('./scenarios.ts')).scenarios[name];
 
 const run = once ? runPlan : runPlanTwice;
 

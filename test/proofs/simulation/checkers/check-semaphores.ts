@@ -6,7 +6,14 @@ import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { readLocalJobs } from '../../../../lib/local/start-local.ts';
-import { type Checker, findWrittenJobs, isClaim, isJobWorker, type JobChange } from './checker.ts';
+import {
+  type Checker,
+  findWrittenJobs,
+  hadFault,
+  isClaim,
+  isJobWorker,
+  type JobChange,
+} from './checker.ts';
 
 function findDefinition({ settings }: LocalParts, { name }: JobRow) {
   const job = settings.jobs?.find((each) => each.name === name);
@@ -100,7 +107,7 @@ export function createRateChecker(parts: LocalParts): Checker {
   /** The newest comes first. */
   const startsBySemaphore = new Map<string, readonly number[]>();
   /** Two workers' clocks may differ, and a start follows its time by the duration of the claim. */
-  const tolerance = durations.clockSkew + durations.requestTimeout;
+  const usualTolerance = durations.clockSkew + durations.requestTimeout;
   return {
     checkJobChange(change) {
       const { id, limit } = change.after;
@@ -110,6 +117,9 @@ export function createRateChecker(parts: LocalParts): Checker {
       const now = parts.clock.now();
       const starts = startsBySemaphore.get(limit.pk) ?? [];
       startsBySemaphore.set(limit.pk, [now, ...starts]);
+      // A fault can hold up a worker between taking its start time and its claim, and so move one start to the next.
+      const mayBeLate = hadFault(parts, 'freeze', 'slow', 'arriveLate', 'outage');
+      const tolerance = Math.max(usualTolerance, mayBeLate ? interval : 0);
       const index = starts.findIndex((time, n) => now - time + tolerance < (n + 1) * interval);
       if (index < 0) return undefined;
       return `job ${id} is one of ${index + 2} starts within ${now - Number(starts[index])} ms, under a rate of one in ${interval} ms`;

@@ -14,6 +14,8 @@ export interface Checker {
   /** Runs after `checkEffect`, for each existing job that a commit has changed. */
   checkJobChange?(change: JobChange): string | undefined;
   checkTelemetry?(event: TelemetryEvent): string | undefined;
+  /** Runs once no work is left. */
+  checkEnd?(): string | undefined;
 }
 
 export interface JobChange {

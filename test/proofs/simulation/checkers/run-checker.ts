@@ -7,6 +7,7 @@ import {
   toRecordedJob,
 } from '../../../../lib/local/simulation/recorded-writes.ts';
 import { createChildrenChecker, createErasedChildChecker } from './check-children.ts';
+import { createDebounceChecker } from './check-debounce.ts';
 import { checkEndState } from './check-end.ts';
 import { createErasedFilesChecker, createResultChecker } from './check-files.ts';
 import * as jobs from './check-jobs.ts';
@@ -17,12 +18,13 @@ import { rowChecker } from './check-rows.ts';
 import * as semaphores from './check-semaphores.ts';
 import { createStepChecker } from './check-steps.ts';
 import { createScheduleChecker, createWakeUpChecker } from './check-timer.ts';
-import type { JobChange } from './checker.ts';
+import type { Checker, JobChange } from './checker.ts';
 
 /** Passes the effects and telemetry of a run to all checkers, and counts the effects to show which paths the run covered. */
 export function createRunChecker(parts: LocalParts, count: (name: string) => void): Inspector {
-  const checkers = [
+  const checkers: readonly Checker[] = [
     rowChecker,
+    createDebounceChecker(parts, count),
     jobs.createOwnerChecker(parts),
     jobs.createWinnerChecker(parts),
     createResultChecker(parts),
@@ -66,7 +68,9 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
       return violation;
     },
     checkIdle: () => semaphores.findStalledSemaphore(parts),
-    checkEnd: async (hasWaitedForSweep) => (await checkEndState(parts, hasWaitedForSweep))[0],
+    checkEnd: async (hasWaitedForSweep) =>
+      (await checkEndState(parts, hasWaitedForSweep))[0] ??
+      checkers.map((checker) => checker.checkEnd?.()).find(Boolean),
   };
 }
 
