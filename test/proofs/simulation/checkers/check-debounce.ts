@@ -141,8 +141,9 @@ class KeyHistory {
 
   /** The newest job must have had the key's last run, unless an operator has cancelled that job. */
   checkEnd({ bucket }: LocalParts): string | undefined {
+    // An erasure by code postpones the cleanup by a day, which is longer than most runs last.
     const kept = this.#updates.find(
-      ({ job }) => job.supersededBy && bucket.keys(inputPrefix(job)).length > 0,
+      ({ job }) => job.supersededBy && !job.erasedAt && bucket.keys(inputPrefix(job)).length > 0,
     );
     if (kept) return `job ${kept.job.id} was superseded, but its input is still in S3`;
     // A job that was cancelled before its comparison has replaced no other job.
