@@ -119,7 +119,7 @@ export function createRateChecker(parts: LocalParts): Checker {
       startsBySemaphore.set(limit.pk, [now, ...starts]);
       // A fault can hold up a worker between taking its start time and its claim, and so move one start to the next.
       const mayBeLate = hadFault(parts, 'freeze', 'slow', 'arriveLate', 'outage');
-      const tolerance = Math.max(usualTolerance, mayBeLate ? interval : 0);
+      const tolerance = Math.max(usualTolerance, mayBeLate ? interval + durations.clockSkew : 0);
       const index = starts.findIndex((time, n) => now - time + tolerance < (n + 1) * interval);
       if (index < 0) return undefined;
       return `job ${id} is one of ${index + 2} starts within ${now - Number(starts[index])} ms, under a rate of one in ${interval} ms`;
