@@ -22,7 +22,11 @@ export const debounceMutants: readonly Mutant[] = [
   {
     rule: 'a claim requires that the job is still queued',
     test: 'does not run if it is superseded just before a worker claims it',
-    edits: [['jobs/handler/claim.ts', "statusIs('queued'),", '']],
+    edits: [
+      ['jobs/handler/claim.ts', "statusIs('queued'),", ''],
+      // The job keeps its input, so that its wrongful attempt can finish.
+      ['jobs/transitions.ts', 'input: undefined,', ''],
+    ],
   },
   {
     rule: 'a comparison requires that the debounce row still names the same job',
