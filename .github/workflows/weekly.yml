@@ -26,9 +26,10 @@ jobs:
           - npm run test:suite -- coverage
           - npm run simulate -- mutants
           - npm run simulate -- retention
-          # CI runs a smaller size of these two.
+          # CI runs a smaller size of these three.
           - npm run test:suite -- kill
           - npm run simulate -- faults
+          - npm run simulate -- faults --scenario debounce
           # These only have to work. Their timings and files are thrown away.
           - npm run bench -- batch
           - npm run bench -- cold

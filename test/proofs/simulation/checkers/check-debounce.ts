@@ -8,7 +8,12 @@ import { debounceRowKey } from '../../../../lib/core/stored/debounce-keys.ts';
 import { inputPrefix } from '../../../../lib/core/stored/s3-keys.ts';
 import { parsePosition } from '../../../../lib/core/stored/semaphore-keys.ts';
 import { isPending } from '../../../../lib/jobs/debounce/debounce-row.ts';
-import { awaitsComparison, hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import {
+  awaitsComparison,
+  getStatus,
+  hasEnded,
+  type JobRow,
+} from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { isDebounceRow, toRecordedJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import { type Checker, isClaim, isJobWorker, type JobChange, type RowRules } from './checker.ts';
@@ -54,6 +59,8 @@ interface Update {
   readonly epoch: number;
   readonly version: number;
   readonly position: number;
+  /** How many of the key's jobs were written before this one. If submissions overlap, this order can differ from `position`. */
+  readonly number: number;
 }
 
 export function createDebounceChecker(
@@ -99,6 +106,8 @@ class KeyHistory {
   #hasUnknownOrder = false;
   /** The update that was claimed last. */
   #lastRun: Update | undefined;
+  /** How many jobs had been written at the last claim. */
+  #writtenAtLastClaim = 0;
 
   constructor(count: Count) {
     this.#count = count;
@@ -109,7 +118,8 @@ class KeyHistory {
     const epoch = this.#epoch;
     if (this.#updates.some((other) => other.epoch < epoch && other.position > position))
       this.#hasUnknownOrder = true;
-    this.#updates.push({ job, epoch, version: job.debounce?.version ?? 0, position });
+    const number = this.#updates.length;
+    this.#updates.push({ job, epoch, version: job.debounce?.version ?? 0, position, number });
   }
 
   /** A key forgets its version when an operator resets it, or when the debounce row expires with the newest job. */
@@ -152,11 +162,22 @@ class KeyHistory {
     if (this.#hasUnknownOrder) this.#count('keys-of-unknown-order');
     // check-end.ts reports a job that is still waiting, unless a failed job blocks its group.
     if (this.#hasUnknownOrder || newest === undefined || !hasEnded(newest.job)) return undefined;
+    const ties = candidates.filter((other) => isTie(other, newest));
+    if (ties.some(({ number }) => number > newest.number)) return this.#checkDelayedTies(ties);
     const { id, status, supersededBy } = newest.job;
     if (supersededBy || (status !== 'cancelled' && this.#lastRun !== newest))
       return `job ${id} is the newest of its key, but didn't have the key's last run`;
     this.#count(status === 'succeeded' ? 'keys-ended-at-newest' : 'keys-cancelled-or-failed');
     return undefined;
+  }
+
+  /** If submissions of the highest version have overlapped, any may run last, but only after all were written. */
+  #checkDelayedTies(ties: readonly Update[]): string | undefined {
+    const isStopped = ({ job }: Update) => !hasEnded(job) || getStatus(job) === 'cancelled';
+    if (ties.some(isStopped)) return undefined;
+    const missed = ties.find(({ number }) => number >= this.#writtenAtLastClaim);
+    if (missed === undefined && ties.includes(this.#lastRun as Update)) return undefined;
+    return `job ${(missed ?? ties[0])?.job.id} has the highest version, but no such job has run since its submission`;
   }
 
   #checkSupersession(update: Update, { actor, before, after }: JobChange): string | undefined {
@@ -171,6 +192,7 @@ class KeyHistory {
   #checkClaim(update: Update): string | undefined {
     const last = this.#lastRun;
     this.#lastRun = update;
+    this.#writtenAtLastClaim = this.#updates.length;
     if (last === update) return undefined;
     this.#count('runs');
     if (last === undefined) return undefined;
@@ -188,7 +210,8 @@ class KeyHistory {
   }
 
   #mayBeNewer(a: Update, b: Update): boolean {
-    return a !== b && (this.#hasUnknownOrder || compareUpdates(a, b) > 0);
+    const wasWrittenLater = isTie(a, b) && a.number > b.number;
+    return a !== b && (this.#hasUnknownOrder || wasWrittenLater || compareUpdates(a, b) > 0);
   }
 
   /** A job key can be used again after its job has expired, so we take its last use. */
@@ -196,6 +219,8 @@ class KeyHistory {
     return this.#updates.findLast(({ job }) => job.key === key);
   }
 }
+
+const isTie = (a: Update, b: Update): boolean => a.epoch === b.epoch && a.version === b.version;
 
 function compareUpdates(a: Update, b: Update): number {
   return a.epoch - b.epoch || a.version - b.version || a.position - b.position;
