@@ -4,6 +4,7 @@ import { vValidator } from '@hono/valibot-validator';
 import * as v from 'valibot';
 import { fatal } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
+import { statuses } from '../../jobs/client/list.ts';
 import type { SeenJob } from '../operations/jobs/actions/requests.ts';
 import { statusFilters } from '../operations/jobs/actions/select.ts';
 
@@ -54,15 +55,7 @@ export const jobsQuery = v.object({
 const job = v.object({
   id: jobId,
   generation: v.number(),
-  status: v.picklist([
-    'queued',
-    'running',
-    'waiting',
-    'succeeded',
-    'failed',
-    'cancelled',
-    'superseded',
-  ] as const),
+  status: v.picklist(statuses),
 });
 const jobs: v.GenericSchema<readonly v.InferInput<typeof job>[], readonly SeenJob[]> = v.array(job);
 const retryOrCancel = v.picklist(['retry', 'cancel'] as const);

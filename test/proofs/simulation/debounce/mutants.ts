@@ -12,21 +12,25 @@ export const debounceMutants: Mutants = {
   ],
 
   // The job that was submitted last wins, whatever its version is.
-  'debounce-ignores-version': [
-    { file: compareJobs, find: 'a.version > b.version', replace: 'a.position > b.position' },
-  ],
+  'debounce-ignores-version': [{ file: compareJobs, find: 'a.version - b.version', replace: '0' }],
 
   // Between equal versions, the earlier submission wins.
   'earlier-submission-wins': [
-    { file: compareJobs, find: 'a.position > b.position', replace: 'a.position < b.position' },
+    { file: compareJobs, find: 'a.position - b.position', replace: 'b.position - a.position' },
+  ],
+
+  // A delayed submission loses by its position, although the key's last run began before it was written.
+  'delayed-submission-lost': [
+    { file: compareJobs, find: 'return isPast ?', replace: 'return false ?' },
   ],
 
   // A job that has started can still be superseded.
   'started-job-superseded': [
     {
       file: compareJobs,
-      find: 'newest && isPending(newest) ?',
-      replace: "newest && ['waiting', 'queued', 'running'].includes(newest.status) ?",
+      find: 'const pending = asPending(newest);',
+      replace:
+        "const pending = ['waiting', 'queued', 'running'].includes(newest?.status) ? newest : undefined;",
     },
   ],
 
@@ -64,7 +68,7 @@ export const debounceMutants: Mutants = {
   'reset-version-still-wins': [
     {
       file: compareJobs,
-      find: 'const hasLost = row !== undefined && !isNewer(describeUpdate(best), row);',
+      find: 'const hasLost = row !== undefined && !replacesNewest(describeUpdate(best), row, newest);',
       replace:
         'const hasLost = row !== undefined && !isNewer(describeUpdate(best), { ...row, version: newest?.debounce.version });',
     },
