@@ -49,6 +49,7 @@ describe('a burst', () => {
 
       // The last new job comes at second 39, and isn't the newest. The duplicates after it change nothing.
       expect(test.runs.map(({ key, second }) => [key, Math.floor(second)])).toEqual([['p:40', 69]]);
+      expect(test.telemetry('late-update-skipped')).toEqual([]);
     },
   );
 
@@ -205,6 +206,9 @@ describe('the runs of one key', () => {
 
     expect(test.listRunKeys()).toEqual(['p:9', 'p:10']);
     expect(await test.get('p:8')).toMatchObject({ status: 'superseded', by: 'p:9' });
+    expect(test.telemetry('late-update-skipped').map(({ failure }) => failure.message)).toEqual([
+      expect.stringContaining('it has version 8, and the earlier job "p:9" had version 9'),
+    ]);
   });
 
   it("don't go backwards while the stream is down", async () => {

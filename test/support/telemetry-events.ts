@@ -83,6 +83,7 @@ export const sampleEvents: {
   'job-succeeded': { ...job, kind: 'job-succeeded' },
   'job-cancelled': { ...job, kind: 'job-cancelled' },
   'job-superseded': { ...job, kind: 'job-superseded', by: 'p7:40' },
+  'late-update-skipped': { ...job, kind: 'late-update-skipped', failure },
   'job-failed': { ...job, kind: 'job-failed', failure },
   'job-crashed': {
     ...job,

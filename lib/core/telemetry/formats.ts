@@ -43,6 +43,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'job-succeeded': { level: 'debug', unit: 'Count', dimension: 'job' },
   'job-cancelled': { level: 'debug', unit: 'Count', dimension: 'job' },
   'job-superseded': { level: 'debug', unit: 'Count', dimension: 'job' },
+  'late-update-skipped': { level: 'warn', unit: 'Count', dimension: 'job' },
   'job-failed': { level: 'error', unit: 'Count', dimension: 'job' },
   'job-crashed': {
     level: 'warn',

@@ -137,6 +137,11 @@ export interface TelemetryEvents {
   'job-cancelled': JobFields;
   /** A debounced job has ended without running, because the job with the key `by` is newer. */
   'job-superseded': JobFields & { by: string };
+  /**
+   * A debounced job was superseded after its burst was over, because its key remembers a higher version. If this
+   * happens to every update of a key, that version is probably wrong.
+   */
+  'late-update-skipped': JobFields & { failure: Failure };
   /** A job has failed and will not be retried. */
   'job-failed': JobFields & { failure: Failure };
   /**

@@ -8,12 +8,14 @@
  *   the newer job waits for its group, and runs afterwards.
  */
 
+import { fatal } from '../../core/failures/failure.ts';
 import type { Store, StoreWrite } from '../../core/ports/store.ts';
 import { parsePosition } from '../../core/stored/semaphore-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Engine } from '../engine/engine.ts';
 import { buildTransition, type Transition } from '../engine/job-writes.ts';
 import { readWellFormedJob } from '../engine/malformed-rows.ts';
+import { emitForJob } from '../engine/telemetry.ts';
 import { rowIsAbsent } from '../fencing.ts';
 import { awaitsComparison, type JobRow } from '../row/job-row.ts';
 import { findStartTime, rankAsNewest, supersede } from '../transitions.ts';
@@ -91,7 +93,22 @@ async function tryToCompare(
       return (await commitTransitions(engine, [transition])) ? [transition.job] : [];
     }),
   );
+  const bestAsLoser = superseded.flat().find(({ id }) => id === best.id);
+  if (bestAsLoser && isPast(newest)) reportLateUpdate(engine, bestAsLoser);
   return [...transitions.map(({ job }) => job), ...superseded.flat()];
+}
+
+/** Whether a job has started or was cancelled, so that it can no longer stand for further updates. */
+const isPast = (job: JobRow | undefined): boolean =>
+  job !== undefined && !asPending(job) && !job.supersededBy;
+
+/** A wrongly huge version makes every later update of its key look late, and only this warning shows that. */
+function reportLateUpdate(engine: Engine, job: JobRow): void {
+  const failure = fatal(
+    'version-outdated',
+    `the job won't run, because it has version ${job.debounce?.version}, and the earlier job ${JSON.stringify(job.supersededBy?.key)} had version ${job.supersededBy?.version}. That is normal for an update that arrives late. If the higher version is wrong, read node_modules/lanekeeper/docs/guides/debounce.md#reset-a-version`,
+  );
+  emitForJob(engine, job, { kind: 'late-update-skipped', failure });
 }
 
 /** A job that hasn't been compared either waits for its group or holds the group lock, and both record its position. */
@@ -115,8 +132,7 @@ const compareVersions = (a: Update, b: Update): number =>
  * 3. The transaction commits, and we supersede A because of its lower position.
  */
 function replacesNewest(update: Update, row: DebounceRow, newest: JobRow | undefined): boolean {
-  const isPast = newest !== undefined && !asPending(newest) && !newest.supersededBy;
-  return isPast ? compareVersions(update, row) >= 0 : isNewer(update, row);
+  return isPast(newest) ? compareVersions(update, row) >= 0 : isNewer(update, row);
 }
 
 /** The parts of one transaction. */

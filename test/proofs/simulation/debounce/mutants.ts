@@ -21,7 +21,7 @@ export const debounceMutants: Mutants = {
 
   // A delayed submission loses by its position, although the key's last run began before it was written.
   'delayed-submission-lost': [
-    { file: compareJobs, find: 'return isPast ?', replace: 'return false ?' },
+    { file: compareJobs, find: 'return isPast(newest) ?', replace: 'return false ?' },
   ],
 
   // A job that has started can still be superseded.
