@@ -13,8 +13,7 @@ import {
   minutes,
   seconds,
 } from '../../../lib/index.ts';
-import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
-import { createDeployable } from '../../jobs/scenarios/deployments.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 import { type Edit, loadExample, serve } from './examples.ts';
 
 const loadJob = (...edits: readonly Edit[]) =>
@@ -170,80 +169,47 @@ describe('"Debounce a burst of updates"', () => {
 });
 
 describe('upgrade step 28', () => {
-  const input = z.object({ documentId: z.string() });
-  const item = input.extend({ key: z.string() });
-  const lastSaves = defineTable({ name: 'last-saves', item, partitionKey: 'documentId' });
-  const debounce = {
-    key: ({ documentId }: z.infer<typeof input>) => documentId,
-    quiet: minutes(1),
-    maxWait: minutes(5),
-  };
+  it('indexes the last save of each document, whichever job it was submitted to', async () => {
+    const input = z.object({ documentId: z.string() });
+    const item = input.extend({ key: z.string() });
+    const lastSaves = defineTable({ name: 'last-saves', item, partitionKey: 'documentId' });
+    const documents = new Map<string, string>();
+    const indexed = new Map<string, string | undefined>();
+    const index = ({ documentId }: z.infer<typeof input>) =>
+      void indexed.set(documentId, documents.get(documentId));
+    const recipe = defineJob({
+      name: 'index-document',
+      input,
+      uses: [lastSaves],
+      async run(job) {
+        await job.commit('note', [{ put: lastSaves, item: { ...job.input, key: job.key } }]);
+        await job.sleep('quiet', minutes(1));
+        const last = await job.step('look', () => job.tables.get(lastSaves, job.input));
+        if (last?.key === job.key) await job.step('index', () => index(job.input));
+      },
+    });
+    const debounced = defineJob({
+      name: 'index-latest',
+      input,
+      debounce: { key: ({ documentId }) => documentId, quiet: seconds(5), maxWait: minutes(5) },
+      run: async (job) => index(job.input),
+    });
+    await using local = await startLocal({ jobs: [recipe, debounced] });
+    const saves: [Job, string, string][] = [
+      [recipe, 'memo', 'old job only'],
+      [recipe, 'novel', 'first draft'],
+      [debounced, 'novel', 'new job, before the old one wakes'],
+      [debounced, 'poem', 'first draft'],
+      [recipe, 'poem', 'from a submitter that is deployed late'],
+    ];
 
-  /** Returns the recipe, its successor with and without the branch for old jobs, and the job keys that did the work. */
-  function defineReleases() {
-    const indexed: string[] = [];
-    const define = (settings: object, isOldJob: (codeVersion: number) => boolean) =>
-      defineJob({
-        name: 'index-document',
-        input,
-        uses: [lastSaves],
-        ...settings,
-        async run(job) {
-          if (isOldJob(job.codeVersion)) {
-            await job.commit('note', [{ put: lastSaves, item: { ...job.input, key: job.key } }]);
-            await job.sleep('quiet', minutes(1));
-            const last = await job.step('look', () => job.tables.get(lastSaves, job.input));
-            if (last?.key !== job.key) return;
-          }
-          await job.step('index', () => void indexed.push(job.key));
-        },
-      });
-    return {
-      indexed,
-      recipe: define({}, () => true),
-      withBranch: define({ debounce, codeVersion: 2 }, (codeVersion) => codeVersion < 2),
-      withoutBranch: define({ debounce, codeVersion: 2 }, () => false),
-    };
-  }
-
-  /** Submits a save every ten seconds. */
-  async function save(local: LocalEnvironment, job: Job, ...keys: readonly string[]) {
-    for (const key of keys) {
-      await local.jobs.submit(job, { key, input: { documentId: key.split(':')[0] } });
+    for (const [job, documentId, text] of saves) {
+      documents.set(documentId, text);
+      await local.jobs.submit(job, { key: `${documentId}: ${text}`, input: { documentId } });
       await local.clock.advance(seconds(10));
     }
-  }
-
-  it('indexes the last save of each document, before, during and after the deployment', async () => {
-    const { indexed, recipe, withBranch, withoutBranch } = defineReleases();
-    const { job, deploy } = createDeployable(recipe);
-    await using local = await startLocal({ jobs: [job] });
-    await save(local, recipe, 'memo:1', 'memo:2', 'novel:1');
-
-    await deploy(local, withBranch);
-    await save(local, recipe, 'poem:1'); // from a submitter that isn't deployed yet
-    await save(local, withBranch, 'novel:2', 'novel:3');
     await local.clock.advance(hours(1));
-    await deploy(local, withoutBranch);
-    await save(local, withoutBranch, 'memo:3', 'memo:4');
-    await local.runUntilIdle();
 
-    expect(indexed).toEqual(['poem:1', 'memo:2', 'novel:1', 'novel:3', 'memo:4']);
-    expect(local.telemetry('attempt-failed')).toEqual([]);
-  });
-
-  it('against the advice: never indexes the save of a sleeping job without the branch', async () => {
-    const { indexed, recipe, withoutBranch } = defineReleases();
-    const { job, deploy } = createDeployable(recipe);
-    await using local = await startLocal({ jobs: [job] });
-    await save(local, recipe, 'memo:1');
-
-    await deploy(local, withoutBranch);
-    await local.clock.advance(days(2));
-
-    expect(indexed).toEqual([]);
-    expect(await local.jobs.get(job, 'memo:1')).toMatchObject({
-      failure: { code: 'steps-changed' },
-    });
+    expect(indexed).toEqual(documents);
   });
 });

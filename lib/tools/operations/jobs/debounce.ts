@@ -56,7 +56,7 @@ function describeQuietTime(job: JobRow, now: Instant): Text | undefined {
   return joinSentences(
     // The summary of a job that waits only for its quiet time already says when that time ends.
     job.reason === 'group' && say`The job also waits for its quiet time, until ${time(end)}.`,
-    say`A newer job can still supersede this job. Each further submission restarts the quiet time, but ${code('maxWait')} ends it at ${time(latest)} at the latest.`,
+    say`A newer job can still supersede this job. Each new job of its debounce key restarts the quiet time, but ${code('maxWait')} ends it at ${time(latest)} at the latest.`,
     say`The command ${code('jobs retry')} ends the quiet time immediately.`,
   );
 }

@@ -61,6 +61,7 @@ export async function forecastReset(
     newest &&
       isPending(newest) &&
       say`The job ${newestLink} has not started yet, and still runs unless you cancel it or a later job supersedes it.`,
+    say`If the job has sent that version to another system that refuses older versions, reset it there too.`,
     resubmitAdvice,
   );
   return { outcome: describeReset(row), effects };
