@@ -34,35 +34,38 @@ type Verdict = 'claim' | 'changed' | JobRow;
 const maxTries = 3;
 
 /** Decides whether a queued job may start, and ends the job if a newer one runs in its place. */
-export async function checkTurn(engine: Engine, job: JobRow): Promise<Verdict> {
+export async function checkTurn(engine: Engine, job: JobRow, tries = maxTries): Promise<Verdict> {
   if (awaitsComparison(job)) return 'changed';
   // A job that was submitted before the setting was deployed runs as it would have then.
   if (!isRanked(job)) return 'claim';
-  if (job.generation === 0) return checkFirstAttempt(engine, job, maxTries);
-  // A job keeps its group lock between its attempts. Only an operator's retry gives it a new position in the group.
-  if (job.groupLock?.position === job.debounce.position) return 'claim';
   const row = await readDebounceRow(engine.store, job);
-  // The row is deleted together with the newest job, so a missing row shows that there was a newer job.
-  return row && job.debounce.rank >= row.lowestRank
-    ? recordStart(engine, job, row)
-    : failRetry(engine, job);
-}
+  if (job.generation > 0) return checkLaterAttempt(engine, job, row);
 
-async function checkFirstAttempt(engine: Engine, job: RankedJob, tries: number): Promise<Verdict> {
   const { rank, mustRun } = job.debounce;
-  const row = await readDebounceRow(engine.store, job);
   if (row === undefined) return 'claim';
   if (rank < row.lowestRank) return giveWay(engine, job, row);
   // If the key is too busy for the turn to be passed on, we run this job, so that the key doesn't starve.
   if (mustRun || rank >= row.rank || tries === 0) return recordStart(engine, job, row);
   const verdict = await passTurnOn(engine, job, row);
-  return verdict === 'changed' ? checkFirstAttempt(engine, job, tries - 1) : verdict;
+  return verdict === 'changed' ? checkTurn(engine, job, tries - 1) : verdict;
+}
+
+/** A newer job can have started since the last attempt if an operator has retried this job, or restored its row. */
+async function checkLaterAttempt(
+  engine: Engine,
+  job: RankedJob,
+  row: DebounceRow | undefined,
+): Promise<Verdict> {
+  const { rank, position } = job.debounce;
+  if (row) return rank >= row.lowestRank ? recordStart(engine, job, row) : failRetry(engine, job);
+  // The row was deleted together with a newer job. That job can't have run if this one has never left the group lock.
+  return job.groupLock?.position === position ? 'claim' : failRetry(engine, job);
 }
 
 async function failRetry(engine: Engine, job: RankedJob): Promise<Verdict> {
   const failure = fatal(
     'job-superseded',
-    'a newer job has replaced this job since it failed, so running it again could overwrite newer data. Cancel this job',
+    'a newer job has replaced this job, which could now overwrite newer data. Cancel this job',
   );
   const now = engine.clock.now();
   const failed = buildTransition(job, fail(job, createFailureText(failure), now), now);

@@ -11,7 +11,7 @@
 import { fatal } from '../../core/failures/failure.ts';
 import type { Store, StoreWrite } from '../../core/ports/store.ts';
 import { parsePosition } from '../../core/stored/semaphore-keys.ts';
-import type { Instant } from '../../core/time.ts';
+import { type Instant, minutes } from '../../core/time.ts';
 import type { Engine } from '../engine/engine.ts';
 import { buildTransition, type Transition } from '../engine/job-writes.ts';
 import { readWellFormedJob } from '../engine/malformed-rows.ts';
@@ -74,10 +74,9 @@ async function tryToCompare(
   const best = jobs.reduce((a, b) => (isNewer(describeUpdate(b), describeUpdate(a)) ? b : a));
   const row = await readDebounceRow(store, best);
   const newest = row && (await readJobOfKey(store, best, row.key));
-  // DynamoDB makes a transaction visible row by row, so the job may not have the rank that the debounce row shows yet.
-  if (isNew(newest) && describeUpdate(newest).position === row?.position) return [];
-  const pending = asPending(newest);
   const now = clock.now();
+  if (row && isBeingRanked(newest, row, now)) return [];
+  const pending = asPending(newest);
 
   const hasLost = row !== undefined && !replacesNewest(describeUpdate(best), row, newest);
   const { transitions, writes } = hasLost
@@ -96,6 +95,15 @@ async function tryToCompare(
   const bestAsLoser = superseded.flat().find(({ id }) => id === best.id);
   if (bestAsLoser && isPast(newest)) reportLateUpdate(engine, bestAsLoser);
   return [...transitions.map(({ job }) => job), ...superseded.flat()];
+}
+
+/**
+ * DynamoDB makes a transaction visible row by row, so a job may not have the rank that the debounce row shows yet. We
+ * wait only briefly for that, because a job that was restored from a backup can look the same forever.
+ */
+function isBeingRanked(job: JobRow | undefined, row: DebounceRow, now: Instant): boolean {
+  const isNamed = isNew(job) && describeUpdate(job).position === row.position;
+  return isNamed && now < row.rank + minutes(1);
 }
 
 /** Whether a job has started or was cancelled, so that it can no longer stand for further updates. */

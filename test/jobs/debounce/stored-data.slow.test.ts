@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import type { Row } from '../../../lib/core/ports/store.ts';
-import { createJobId } from '../../../lib/core/stored/job-keys.ts';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { days, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
 import {
   type DebouncedJob,
@@ -167,6 +167,49 @@ describe('a long backlog', () => {
 
     const waiting = await Array.fromAsync(test.jobs.list(test.index, { status: 'waiting' }));
     expect(waiting.map(({ key }) => key).sort()).toEqual(['p:100', 'p:7']);
+  });
+});
+
+describe('a job that is restored from a backup', () => {
+  /** Cancels the job `p:1`, and returns a function that copies its row back as it was before. */
+  async function cancelByMistake(test: Test): Promise<() => Promise<void>> {
+    const key = jobRowKey(createJobId('index', 'p:1'));
+    const backup = { ...test.row('jobs', key) };
+    await test.clock.advance(seconds(1));
+    await test.jobs.cancel(test.index, 'p:1');
+    return async () => {
+      const { pk: _pk, sk: _sk, ...fields } = backup;
+      const { events, lastEvent, published, version, generation } = { ...test.row('jobs', key) };
+      const merged = { ...fields, events, lastEvent, published, version, generation };
+      await test.backend.store.commit([
+        { table: 'jobs', key, when: [], kind: 'put', fields: merged },
+      ]);
+      await reindexJobs(test.backend);
+      await test.clock.advance(hours(1));
+    };
+  }
+
+  it("doesn't continue after a newer job has run", async () => {
+    await using test = await startIndex({ work: (job) => job.sleep('rest', minutes(10)) });
+    await test.send([1], minutes(1));
+    const restore = await cancelByMistake(test);
+    await test.send([2], hours(1));
+
+    await restore();
+
+    expect(test.listRunKeys()).toEqual(['p:1', 'p:2', 'p:2']);
+    expect(await test.get('p:1')).toMatchObject({ failure: { code: 'job-superseded' } });
+  });
+
+  it("runs if the backup is from before the job's comparison", async () => {
+    await using test = await startIndex();
+    await test.jobs.submit(test.index, update(1));
+    const restore = await cancelByMistake(test);
+    await test.clock.advance(hours(1));
+
+    await restore();
+
+    expect(test.listRunKeys()).toEqual(['p:1']);
   });
 });
 

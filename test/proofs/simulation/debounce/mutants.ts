@@ -46,8 +46,8 @@ export const debounceMutants: Mutants = {
   'retry-ignores-lowest-rank': [
     {
       file: checkTurn,
-      find: 'job.groupLock?.position === job.debounce.position',
-      replace: 'true',
+      find: 'rank >= row.lowestRank ? recordStart(engine, job, row)',
+      replace: "true ? 'claim'",
     },
   ],
 
