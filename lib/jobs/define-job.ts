@@ -1,7 +1,6 @@
 import type { JobAnswer, OutputOf } from '../batch/answers.ts';
 import { resolveRetryPolicy } from '../batch/retries/retry-policy.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
-import type { Duration } from '../core/time.ts';
 import type { RefuseUnlisted } from '../core/values/listed-fields.ts';
 import { createDeclaration, type JobDeclaration } from './declare-job.ts';
 import {
@@ -41,7 +40,7 @@ export function defineJob<
   Returned,
   Notifications = unknown,
   const Used extends Usable = never,
-  Quiet extends Duration = never,
+  Quiet = never,
 >(
   settings: JobSettings<Name, In, Out, Returned, Notifications, Used, Quiet>,
 ): MarkIfDebounced<Job<Name, In, OutputOf<Returned>, Notifications>, Quiet>;
@@ -54,7 +53,7 @@ export function defineJob<
   Notifications,
   const Used extends Usable = never,
   Returned extends JobAnswer<Output> = JobAnswer<Output>,
-  Mark extends true = never,
+  Mark = never,
 >(
   declaration: JobDeclaration<Name, In, Out, Output, Notifications> & InferMark<Mark>,
   settings: CodeSettings<Name, In, Out, Returned, Notifications, Used> &

@@ -35,8 +35,15 @@ export interface Debounced {
   readonly '~debounced': true;
 }
 
-/** Adds {@link Debounced} to a job's type, unless `Sign` is `never` because nothing shows that the job is debounced. */
-export type MarkIfDebounced<J, Sign> = [Sign] extends [never] ? J : J & Debounced;
+/**
+ * Adds {@link Debounced} to a job's type if the compiler has inferred `Sign` from a `debounce`. Otherwise `Sign` is
+ * `never`, or `unknown` in a type such as `ReturnType<typeof defineJob>`.
+ */
+export type MarkIfDebounced<J, Sign> = unknown extends Sign
+  ? J
+  : [Sign] extends [never]
+    ? J
+    : J & Debounced;
 
 /**
  * Makes the compiler infer `Mark` as `true` for a debounced job. We can't test `J extends Debounced` instead, because

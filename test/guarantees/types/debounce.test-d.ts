@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
 import {
+  type Debounced,
   type DebouncedJobView,
   declareJob,
   defineJob,
@@ -90,6 +91,13 @@ describe('the status superseded', () => {
     expectTypeOf(await jobs.cancel(defined, 'a')).toEqualTypeOf<JobView<void>>();
     expectTypeOf(cancel).returns.resolves.toEqualTypeOf<JobView>();
     expectTypeOf(retry<number>).returns.resolves.toEqualTypeOf<JobView<number>>();
+  });
+});
+
+describe('the types of defineJob and declareJob themselves', () => {
+  it('describe a job that is not debounced', () => {
+    expectTypeOf(plain).toExtend<ReturnType<typeof defineJob>>();
+    expectTypeOf<ReturnType<typeof declareJob>>().not.toExtend<Debounced>();
   });
 });
 
