@@ -7,8 +7,8 @@ import type { DebounceRequest } from '../row/debounce-fields.ts';
 import { callForValue, findKey, invalidSetting } from './input-functions.ts';
 
 /**
- * The settings of a job's `debounce`. Of the jobs with the same debounce key that haven't started yet, only the newest
- * runs. The others get the status `superseded`, lose their input, and publish no event.
+ * The settings of a job's `debounce`. Of the jobs with the same debounce key that haven't started yet, normally only the
+ * newest runs. The others get the status `superseded`, lose their input, and publish no event.
  *
  * Each update still needs its own job key, such as `p7:40`, so a job key that equals the debounce key is refused. A
  * debounced job takes no `startAt` and no `notifications`, and a parent can't wait for it with `job.call` or

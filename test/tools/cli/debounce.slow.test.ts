@@ -30,6 +30,16 @@ async function startShop(...versions: readonly number[]) {
   return { local, world, submit, submitFromCli, run, paste, wait };
 }
 
+describe('jobs cancel', () => {
+  it("says that the debounce key keeps the cancelled job's version", async () => {
+    const { run } = await startShop(1, 9_000);
+
+    const { text } = await run('jobs cancel index p7:9000 --dry-run');
+
+    expect(text).toMatch(/still remembers the job's version 9000.* also use "jobs reset-version"/);
+  });
+});
+
 describe('a superseded job', () => {
   it('is listed as superseded, and not as cancelled', async () => {
     const { run } = await startShop(3, 40);

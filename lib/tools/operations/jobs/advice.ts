@@ -13,7 +13,7 @@ import { isQueuePaused } from '../queues/queues.ts';
 import type { Source } from '../source.ts';
 import { code, link, listPresent, say, type Text } from '../text.ts';
 import { hasUnfinishedList, warnOfUnfinishedJob } from '../unfinished-lists.ts';
-import { isOutdated, type KeyState, outdatedWarning } from './debounce.ts';
+import { isOutdated, type KeyState, nameNewerJobs, outdatedWarning } from './debounce.ts';
 import { nameFailure } from './phrases.ts';
 
 /** Says how to repair a failed job, with one item for each step or warning. Other jobs get at most a warning. */
@@ -31,7 +31,7 @@ export function adviseOnRepair(job: JobRow, keyState?: KeyState): readonly Text[
     ...(hasFailedChildren ? adviceOnChildren : []),
     ...adviseOnRetry(job, hasFailedChildren),
     losesPlaceInGroup(job) &&
-      say`A retry moves the job to the end of its group, so it can overwrite the work of newer jobs with older data.`,
+      say`A retry moves the job to the end of its group, so it can overwrite the work of ${nameNewerJobs(job)} with older data.`,
   );
 }
 

@@ -64,8 +64,10 @@ function describeQuietTime(job: JobRow, now: Instant): Text | undefined {
 /** A job that has waited for `maxWait` isn't superseded by a newer job until its turn comes. */
 function describePlaceholder(job: JobRow, row: DebounceRow | undefined): Text | undefined {
   if (row === undefined || !isRanked(job) || !isPending(job)) return undefined;
-  if (job.debounce.mustRun || job.debounce.rank >= row.rank) return undefined;
-  return say`The job has waited for its ${code('maxWait')}, and normally passes its turn on to the newer job ${linkJobWithKey(job, row.key)} instead of running.`;
+  if (job.debounce.rank >= row.rank) return undefined;
+  if (job.debounce.mustRun)
+    return say`The job has taken over the turn of an update that had waited for ${code('maxWait')}, so it runs before the newer job ${linkJobWithKey(job, row.key)}.`;
+  return say`The job has waited for its ${code('maxWait')}, and normally doesn't run. It passes its turn on to the newer job ${linkJobWithKey(job, row.key)}, unless that job is cancelled.`;
 }
 
 function describeVersions(job: JobRow, state: KeyState): Text | undefined {
@@ -100,10 +102,21 @@ export function findHigherVersion(
 export function isOutdated(job: JobRow, state?: KeyState): boolean {
   if (job.status !== 'failed' || !isRanked(job)) return false;
   if (job.error && parseErrorName(job.error.id) === 'job-superseded') return true;
-  // These are the conditions of `checkTurn`. No newer job can start while this job keeps its place in the group.
-  const keepsPlace = job.groupLock?.position === job.debounce.position;
-  if (state?.kind !== 'read' || keepsPlace) return false;
-  return state.value === undefined || job.debounce.rank < state.value.lowestRank;
+  if (state?.kind !== 'read') return false;
+  // These are the conditions of `checkTurn`.
+  if (state.value) return job.debounce.rank < state.value.lowestRank;
+  return job.groupLock?.position !== job.debounce.position;
 }
 
-export const outdatedWarning = say`A newer job with the same debounce key has started, so a retry doesn't run this job, and only fails with ${code('job-superseded')}. Cancel the job instead.`;
+export const outdatedWarning = say`A newer job with the same debounce key has started or was about to, so a retry doesn't run this job, and only fails with ${code('job-superseded')}. Cancel the job instead.`;
+
+/** Names the jobs whose work a retry can overwrite. A debounced job never runs after a newer job of its own key. */
+export const nameNewerJobs = (job: JobRow): string =>
+  isRanked(job) ? "newer jobs that don't have its debounce key" : 'newer jobs';
+
+/** Warns that a cancellation doesn't undo a job's effect on its debounce key. */
+export function describeRememberedVersion(job: JobRow, state: KeyState): Text | undefined {
+  const row = findRow(state);
+  if (row?.key !== job.key || row.version === undefined) return undefined;
+  return say`The debounce key still remembers the job's version ${String(row.version)}, so no lower version runs, even if it is waiting now. If that version is wrong, also use ${code('jobs reset-version')}.`;
+}
