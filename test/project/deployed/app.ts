@@ -10,12 +10,15 @@ import { callsFile, stackName } from './stack.ts';
 
 // This must come before the change of directory, because the CDK CLI passes a relative path.
 const app = new App({ outdir: resolve(process.env['CDK_OUTDIR'] ?? 'cdk.out') });
+const root = process.cwd();
 // `ShopStack` reads the config in the current directory.
 process.chdir(writeExtendedSample());
 // With a short timeout, killed workers are replaced quickly.
 prepareBurst(
   new ShopStack(app, stackName, { stage: 'dev', environment: { TIMEOUT_SECONDS: '10' } }),
 );
+// After a slow synthesis, CDK also writes its performance counters, to a relative path.
+process.chdir(root);
 app.synth();
 
 /** Returns a folder with the sample's functions, and with a config that also has the debounced job. */

@@ -26,7 +26,7 @@ export interface SubmitAction {
   readonly updates: readonly KeyedUpdate[];
 }
 
-export interface KeyedUpdate extends Omit<Update, 'padding'> {
+interface KeyedUpdate extends Omit<Update, 'padding'> {
   readonly key: string;
   /** The input is too large for the row. */
   readonly isLarge?: true;
