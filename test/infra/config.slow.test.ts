@@ -296,7 +296,11 @@ describe('a config that cannot be deployed', () => {
       // The unfinished jobs of a renamed job would never run.
       /the config lists job "pay" in .*refund\.ts, and .*bill\.ts uses job "pay" in .*pay\.ts.* Rename the one that isn't deployed yet/,
     ],
-    ...['group: String', 'limit: { concurrency: 1 }'].map((line): [string, Files, RegExp] => [
+    ...[
+      'group: String',
+      'limit: { concurrency: 1 }',
+      'debounce: { key: String, quiet: 1_000, maxWait: 1_000 }',
+    ].map((line): [string, Files, RegExp] => [
       `uses a declaration that lacks the job's ${line}`,
       {
         'pay.ts': jobFile('pay', line),
@@ -305,7 +309,7 @@ describe('a config that cannot be deployed', () => {
         'bill.ts': jobFile('bill', 'uses: [pay]', "import { pay } from './contract.ts';"),
         ...configFile(['pay', 'bill']),
       },
-      /bill\.ts uses job "pay" in .*contract\.ts, but .*pay\.ts, has a different group or limit.* defineJob\(declaration/,
+      /bill\.ts uses job "pay" in .*contract\.ts, but .*pay\.ts, has a different group, limit or debounce.* defineJob\(declaration/,
     ]),
     [
       'has names that differ only in case, whose entries would be one file on macOS',
