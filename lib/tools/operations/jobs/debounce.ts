@@ -105,8 +105,12 @@ export function isOutdated(job: JobRow, state?: KeyState): boolean {
   if (state?.kind !== 'read') return false;
   // These are the conditions of `checkTurn`.
   if (state.value) return job.debounce.rank < state.value.lowestRank;
-  return job.groupLock?.position !== job.debounce.position;
+  return hasLeftItsPlace(job);
 }
+
+/** Whether a ranked job no longer holds the group lock with which it first ran, so that newer jobs can overtake it. */
+export const hasLeftItsPlace = (job: JobRow): boolean =>
+  isRanked(job) && job.groupLock?.position !== job.debounce.position;
 
 export const outdatedWarning = say`A newer job with the same debounce key has started or was about to, so a retry doesn't run this job, and only fails with ${code('job-superseded')}. Cancel the job instead.`;
 
