@@ -71,6 +71,10 @@ async function listen(server: Server, port: number): Promise<number> {
 function createPageRoutes() {
   let files: ReturnType<typeof loadPageFiles> | undefined;
   return new Hono().get('/:name?', async (c) => {
+    // The page's links are relative, so they would break below an address such as `jobs/`.
+    const { pathname, search } = new URL(c.req.url);
+    if (c.req.param('name') && pathname.endsWith('/'))
+      return c.redirect(pathname.slice(0, -1) + search);
     files ??= loadPageFiles();
     const name = c.req.param('name') ?? '';
     const file = (await files).get(name.includes('.') ? name : 'index.html');

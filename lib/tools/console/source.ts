@@ -1,5 +1,6 @@
-import type { Source } from '../operations/source.ts';
-import type { Memory } from './memory.ts';
+import { operations } from '../operations/declarations/index.ts';
+import { describeOperation } from '../operations/operation.ts';
+import type { Memory, Source } from '../operations/source.ts';
 
 /** What a console shows: `lanekeeper dev` or a deployment. */
 export interface ConsoleSource {
@@ -25,7 +26,8 @@ export type SourceDescription = ReturnType<typeof describeSource>;
 /** Returns the facts that all pages need, such as those in the header. */
 export function describeSource(consoleSource: ConsoleSource) {
   const { canWrite, account, region, memory } = consoleSource;
-  const { kind, name, catalog, checks, program, configPath } = consoleSource.getSource();
+  const { kind, name, catalog, checks, program, configPath, commandOptions } =
+    consoleSource.getSource();
   const { loadedAt, loadError } = consoleSource.getLoadState?.() ?? {};
   const abilities = {
     canWrite,
@@ -34,6 +36,7 @@ export function describeSource(consoleSource: ConsoleSource) {
     /** The page then asks for inputs, outputs, failure messages and bodies only after a click. */
     isDataHidden: kind === 'deployment',
   };
-  const commandStyle = { program, configPath };
-  return { kind, name, account, region, catalog, commandStyle, loadedAt, loadError, ...abilities };
+  const commandStyle = { program, configPath, commandOptions };
+  const facts = { kind, name, account, region, catalog, commandStyle, loadedAt, loadError };
+  return { ...facts, ...abilities, operations: operations.map(describeOperation) };
 }

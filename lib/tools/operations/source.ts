@@ -1,8 +1,11 @@
 import type { Backend } from '../../core/ports/backend.ts';
 import type { QueueAdmin } from '../../core/ports/queue-admin.ts';
+import type { TableReference } from '../../core/ports/table.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Notification } from '../../jobs/steps/waits/notifications.ts';
 import type { CheckedRequest } from '../../jobs/submit/job-request.ts';
+import type { MemoryStore } from '../../local/dynamodb/memory-store.ts';
+import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
 import type { Catalog } from '../../plan/catalog.ts';
 
 /**
@@ -32,6 +35,15 @@ export interface Source {
   readonly aws?: { readonly region: string; readonly endpoint?: string | undefined } | undefined;
   /** Reads the CloudWatch alarms that are firing. Absent if there are no alarms, or if their names are unknown. */
   readonly readAlarms?: (() => Promise<readonly FiringAlarm[]>) | undefined;
+  /** Only the console of `lanekeeper dev` has this, and only if `dev` simulates AWS in memory. */
+  readonly memory?: Memory | undefined;
+}
+
+export interface Memory {
+  readonly store: MemoryStore;
+  /** The user's own tables. */
+  listTables(): readonly TableReference[];
+  listQueues(): readonly MemoryQueue[];
 }
 
 export interface FiringAlarm {

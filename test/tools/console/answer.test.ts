@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seconds } from '../../../lib/core/time.ts';
 import { startLocal } from '../../../lib/local/start-local.ts';
-import { intervals, readAnswer } from '../../../lib/tools/console/answer.ts';
+import { readAnswer } from '../../../lib/tools/console/answer.ts';
 import type { ConsoleSource } from '../../../lib/tools/console/source.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 
@@ -14,7 +14,7 @@ async function readRows(count: number, more: Partial<ConsoleSource> = {}) {
   const source = { backend: local.backend } as Source;
   return await readAnswer(
     { getSource: () => source, canWrite: false, ...more },
-    intervals.detail,
+    'detail',
     async ({ backend }) => {
       for (let index = 0; index < count; index++) await backend.store.read('messages', key);
     },

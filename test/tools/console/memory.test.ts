@@ -7,7 +7,7 @@ import {
   deltaProjection,
   seconds,
 } from '../../../lib/index.ts';
-import { listTableRows, listWaitingMessages } from '../../../lib/tools/console/memory.ts';
+import { listTableRows, listWaitingMessages } from '../../../lib/tools/operations/memory.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
 describe('the console of services in memory', () => {

@@ -1,11 +1,13 @@
 import { transient } from '../../../core/failures/failure.ts';
 import { addDuration, seconds } from '../../../core/time.ts';
+import { pauseQueue, resumeQueue } from '../../operations/declarations/queues.ts';
 import { findQueue } from '../../operations/queues/find-queue.ts';
 import { mappingStates } from '../../operations/queues/pause.ts';
 import type { PauseAction } from '../../operations/queues/views.ts';
-import { runQueueAction } from '../actions.ts';
-import { type Command, defineCommand, queueArgument } from '../command.ts';
+import { type Command, queueArgument } from '../command.ts';
 import { actionOptions, connect, type Deployment } from '../deployment.ts';
+import { defineOperationCommand } from '../operation-command.ts';
+import { runAction } from '../run-action.ts';
 
 const notes = {
   pause: `The command disables the queue's event source mapping in Lambda. Invocations
@@ -24,14 +26,22 @@ export const queuesPause = definePauseCommand('pause');
 export const queuesResume = definePauseCommand('resume');
 
 function definePauseCommand(kind: PauseAction['kind']): Command {
-  return defineCommand({
+  const action = kind === 'pause' ? pauseQueue : resumeQueue;
+  return defineOperationCommand({
+    operations: [action],
     arguments: queueArgument,
     options: actionOptions,
     notes: notes[kind],
     examples: ['invoice --stack shop'],
-    async run(shell, options, [queue = '']) {
+    async run(shell, { options, toRequest }) {
+      const { queue } = toRequest(action);
       const deployment = await connect(shell, options);
-      const result = await runQueueAction(deployment, { name: queue }, { kind, queue }, options);
+      const result = await runAction(
+        deployment,
+        action,
+        { queue },
+        { ...options, subject: { name: queue } },
+      );
       if (result === 'failed' || options['dry-run']) return result;
       return waitForLambda(deployment, { kind, queue });
     },

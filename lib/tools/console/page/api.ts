@@ -1,26 +1,80 @@
-import { hc } from 'hono/client';
-import type { ConsoleApi, Refusal } from '../routes.ts';
+// Sends requests to the console's server. Their types come from the declarations of the operations.
+
+import type { operations } from '../../operations/declarations/index.ts';
+import type { RequestOf } from '../../operations/operation.ts';
+import type { Answer } from '../answer.ts';
+import type { Refusal } from '../routes.ts';
 import { capitalize } from './format.ts';
 
-/** The server's routes. Pass a call to {@link readBody} to get its result. */
-export const api = hc<ConsoleApi>(new URL('api', location.href).href);
+type Declared = (typeof operations)[number];
+type Named<Name> = Extract<Declared, { readonly name: Name }>;
 
-/**
- * Returns the body of a response. If the server has refused the request, it throws an error with the server's message.
- */
-export async function readBody<Body>(
-  request: Promise<{ readonly status: number; json(): Promise<Body> }>,
+export type ReadName = Exclude<Declared, { readonly kind: 'action' }>['name'];
+export type ActionName = Extract<Declared, { readonly kind: 'action' }>['name'];
+export type Request<Name extends ReadName | ActionName> = RequestOf<Named<Name>>;
+export type Data<Name extends ReadName> =
+  Named<Name> extends { read(...args: never): Promise<infer Result> } ? Result : never;
+
+/** How many seconds we wait for an answer. One request to AWS takes up to 15 seconds to fail. */
+export const timeouts = { read: 20, longRead: 60, action: 120 } as const;
+
+export class RequestError extends Error {
+  /** Whether the server has refused the request. Otherwise we don't know whether it has acted on it. */
+  readonly isCertain: boolean;
+
+  constructor(message: string, isCertain = false) {
+    super(message);
+    this.isCertain = isCertain;
+  }
+}
+
+export function toApiUrl(path: string, query: object = {}): string {
+  const entries = Object.entries(query).filter(
+    ([, value]) => value !== undefined && value !== false,
+  );
+  const search = entries.length > 0 ? `?${new URLSearchParams(entries)}` : '';
+  return new URL(`api/${path}${search}`, location.href).href;
+}
+
+/** Reads once, as for a click. To show data on a page, use `useRead`. */
+export function readOnce<Name extends ReadName>(
+  name: Name,
+  request: Request<Name>,
+): Promise<Answer<Data<Name>>> {
+  return send(toApiUrl(name, request), timeouts.read);
+}
+
+export function post<Body>(path: string, request: object, timeout: number): Promise<Body> {
+  const headers = { 'content-type': 'application/json' };
+  return send(toApiUrl(path), timeout, { method: 'POST', headers, body: JSON.stringify(request) });
+}
+
+/** Returns the body of the response. @throws RequestError */
+export async function send<Body>(
+  url: string,
+  timeout: number,
+  init: RequestInit = {},
 ): Promise<Body> {
-  const response = await request.catch(() => {
-    throw new Error('The console does not answer. Is lanekeeper still running in your terminal?');
+  const deadline = AbortSignal.timeout(timeout * 1_000);
+  const signal = init.signal ? AbortSignal.any([init.signal, deadline]) : deadline;
+  const { status, isJson, text } = await fetchText(url, { ...init, signal }).catch(() => {
+    const problem = deadline.aborted
+      ? `has not answered for ${timeout} seconds`
+      : 'does not answer';
+    throw new RequestError(`The console ${problem}. Is lanekeeper still running in your terminal?`);
   });
-  const body = await response.json().catch(() => {
-    // A console that is started again on the same port has another token.
-    throw new Error(
-      `The console answered with HTTP ${response.status}, perhaps because it was restarted. Open the latest URL that lanekeeper printed in your terminal.`,
+  // A console that is started again on the same port has another token.
+  if (!isJson)
+    throw new RequestError(
+      `The console answered with HTTP ${status}, perhaps because it was restarted. Open the latest URL that lanekeeper printed in your terminal.`,
     );
-  });
-  const { error } = (body ?? {}) as Partial<Refusal>;
-  if (error !== undefined) throw new Error(capitalize(error.message));
-  return body;
+  const body = JSON.parse(text) as Body & Partial<Refusal>;
+  if (body.error?.isCertain === undefined) return body;
+  throw new RequestError(capitalize(body.error.message), body.error.isCertain);
+}
+
+async function fetchText(url: string, init: RequestInit) {
+  const response = await fetch(url, init);
+  const isJson = response.headers.get('content-type')?.startsWith('application/json');
+  return { status: response.status, isJson, text: await response.text() };
 }

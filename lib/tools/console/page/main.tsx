@@ -1,10 +1,14 @@
+import { QueryClientProvider } from '@tanstack/preact-query';
 import { render } from 'preact';
 import { LocationProvider } from 'preact-iso/router';
+import { createQueryClient } from './query-client.ts';
 import { App } from './shell/app.tsx';
 
 render(
   <LocationProvider>
-    <App />
+    <QueryClientProvider client={createQueryClient()}>
+      <App />
+    </QueryClientProvider>
   </LocationProvider>,
   document.getElementById('app') ?? document.body,
 );

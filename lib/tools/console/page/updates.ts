@@ -1,12 +1,12 @@
+import { useQueryClient } from '@tanstack/preact-query';
 import { createContext } from 'preact';
 import { useContext, useEffect, useMemo, useState } from 'preact/hooks';
+import type { Answer } from '../answer.ts';
 
 /** Decides whether the page reads again by itself. Each read of a deployment costs money. */
 export interface Updates {
   /** `stopped` is the user's choice, and `idle` follows 15 minutes without input. */
   readonly state: 'live' | 'stopped' | 'idle' | 'hidden';
-  /** Rises with each call of `refresh`. */
-  readonly revision: number;
   /** Reads everything that is shown once more, as after an action. */
   refresh(): void;
   setStopped(isStopped: boolean): void;
@@ -21,14 +21,24 @@ const idleAfter = 15 * 60_000;
 /** Creates the value of {@link UpdatesContext}. */
 export function useUpdatesState(): Updates {
   const [isStopped, setStopped] = useState(false);
-  const [revision, setRevision] = useState(0);
+  const client = useQueryClient();
   const isHidden = useIsHidden();
   const isIdle = useIsIdle();
   const state = (isHidden && 'hidden') || (isStopped && 'stopped') || (isIdle && 'idle') || 'live';
-  return useMemo(
-    () => ({ state, revision, setStopped, refresh: () => setRevision((last) => last + 1) }),
-    [state, revision],
-  );
+  // When the updates continue, don't make the user wait for a whole interval.
+  useEffect(() => {
+    if (state !== 'live') return;
+    const isPolled = (answer: unknown) =>
+      (answer as Answer<unknown> | undefined)?.pollAfter !== undefined;
+    void client.invalidateQueries({
+      queryKey: ['read'],
+      predicate: ({ state: { data } }) => isPolled(data),
+    });
+  }, [state, client]);
+  return useMemo(() => {
+    const refresh = () => void client.invalidateQueries({ queryKey: ['read'] });
+    return { state, setStopped, refresh };
+  }, [state, client]);
 }
 
 function useIsHidden(): boolean {

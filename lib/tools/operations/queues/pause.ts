@@ -1,6 +1,7 @@
 import type { CatalogQueue } from '../../../plan/catalog.ts';
-import { type ActionOutcome, formatCommand, type Preview } from '../action.ts';
+import type { ActionOutcome } from '../action.ts';
 import { formatCount } from '../format.ts';
+import type { ActionPreview } from '../operation.ts';
 import type { Source } from '../source.ts';
 import { code, listParts, say, type Text } from '../text.ts';
 import { findQueue } from './find-queue.ts';
@@ -12,7 +13,10 @@ export const mappingStates = {
   resume: { pending: 'Enabling', final: 'Enabled' },
 } as const;
 
-export async function previewPauseAction(source: Source, action: PauseAction): Promise<Preview> {
+export async function previewPauseAction(
+  source: Source,
+  action: PauseAction,
+): Promise<ActionPreview<object>> {
   const { kind } = action;
   const { queue, waiting, obstacle } = await planChange(source, action);
   const button = kind === 'pause' ? 'Pause' : 'Resume';
@@ -28,7 +32,7 @@ export async function previewPauseAction(source: Source, action: PauseAction): P
     button,
     effects: obstacle ? [obstacle.message] : effects,
     isPossible: obstacle === undefined,
-    command: formatCommand(source, `queues ${kind}`, [action.queue]),
+    would: obstacle?.kind ?? 'done',
   };
 }
 

@@ -2,59 +2,63 @@
  * A button of the web console that performs an action, such as retrying a job.
  *
  * If the console shows a real deployment, the button always opens a dialog that previews the action first. If it shows
- * the local server of `lanekeeper dev`, the button acts immediately, unless `alwaysOpensDialog` is set. It also opens
- * the dialog there if the action needs a typed confirmation, or is impossible and the dialog must explain why.
+ * `lanekeeper dev`, the button acts immediately, unless the action has fields to fill in, is risky, or is impossible.
  */
 
+import { useMutation } from '@tanstack/preact-query';
 import type { LucideIcon } from 'lucide-preact';
+import type { ActionName, Request } from '../api.ts';
 import { useOverlays } from '../shell/overlays.tsx';
-import { useSource } from '../shell/source.ts';
-import { useRequest } from '../use-request.ts';
-import type { Action } from './action.ts';
+import { useOperation, useSource } from '../shell/source.ts';
+import { type Action, type Field, fetchPreview, useApply } from './action.ts';
 import { ActionDialog } from './action-dialog.tsx';
-import { useShowOutcome } from './use-show-outcome.tsx';
 
-interface ActionButtonProps {
-  readonly label: string;
+/** Changes to the declared fields, such as their `choices` or `initial` values, by the field's name. */
+type FieldChanges<Name extends ActionName> = Partial<Record<keyof Request<Name>, Partial<Field>>>;
+
+interface ActionButtonProps<Name extends ActionName> extends Pick<Action, 'label' | 'onSubmit'> {
+  readonly operation: Name;
+  /** The dialog asks for each field of the operation that is no key of this object, even a key without a value. */
+  readonly request: { readonly [Key in keyof Request<Name>]?: Request<Name>[Key] | undefined };
+  /** Is called at the click. */
+  readonly prepareFields?: () => FieldChanges<Name> | Promise<FieldChanges<Name>>;
   readonly Icon?: LucideIcon | undefined;
   readonly isPrimary?: boolean | undefined;
-  /** Opens the dialog for `lanekeeper dev` too, for example because the action has fields to fill in. */
-  readonly alwaysOpensDialog?: boolean | undefined;
-  /** Called when the user clicks, so that the action refers to the data that the page showed at that moment. */
-  createAction(): Action | Promise<Action>;
 }
 
-export function ActionButton({
-  label,
-  Icon,
-  isPrimary,
-  alwaysOpensDialog,
-  createAction,
-}: ActionButtonProps) {
+export function ActionButton<Name extends ActionName>(props: ActionButtonProps<Name>) {
+  const { operation, request, label, Icon, isPrimary, prepareFields, onSubmit } = props;
   const { showDialog, showToast } = useOverlays();
-  const showOutcome = useShowOutcome();
-  const request = useRequest<void>();
-  const opensDialog = useSource().kind === 'deployment' || alwaysOpensDialog;
+  const { fields: declared, isRisky } = useOperation(operation);
+  const openFields = declared.filter(({ name }) => !(name in request));
+  const opensDialog =
+    useSource().kind === 'deployment' || isRisky || openFields.some(({ isNote }) => !isNote);
+  const applying = useApply();
 
-  async function start() {
-    const action = await createAction();
-    // Without a dialog, the action gets no field values (`{}`) and no reason (`undefined`).
-    const preview = opensDialog ? undefined : await action.preview({});
-    if (preview?.isPossible && preview.confirmation === undefined)
-      showOutcome(await action.apply({}, undefined));
+  async function start(): Promise<void> {
+    const changes: Partial<Record<string, Partial<Field>>> = (await prepareFields?.()) ?? {};
+    const fields = openFields.map((field) => ({ ...field, ...changes[field.name] }));
+    const action: Action = { operation, label, request, isRisky, fields, onSubmit };
+    const preview = opensDialog ? undefined : await fetchPreview(action, request);
+    if (preview?.isPossible && !preview.isRisky) applying.mutate({ action, request, preview });
     else showDialog(<ActionDialog action={action} />);
   }
-  function onClick(event: MouseEvent) {
-    // Ignore the second click of a double click (`detail` counts the clicks). The first click may already have changed
-    // the page, and put a different button under the pointer.
-    if (event.detail > 1) return;
-    // `request.start` does nothing while an earlier click is still being handled.
-    request.start(() =>
-      start().catch(({ message }: Error) => showToast({ tone: 'red', content: message })),
-    );
-  }
+  const starting = useMutation({
+    mutationFn: start,
+    onError: ({ message }) => showToast({ tone: 'red', text: [`Nothing was done. ${message}`] }),
+  });
+  const isBusy = starting.isPending || applying.isPending;
   return (
-    <button type="button" class={isPrimary ? 'primary' : undefined} onClick={onClick}>
+    <button
+      type="button"
+      class={isPrimary ? 'primary' : undefined}
+      data-operation={operation}
+      aria-busy={isBusy}
+      aria-disabled={isBusy}
+      // Ignore the second click of a double click (`detail` counts the clicks). The first click may already have
+      // changed the page, and put a different button under the pointer.
+      onClick={(event) => event.detail < 2 && !isBusy && starting.mutate()}
+    >
       {Icon && <Icon />}
       {opensDialog ? `${label}…` : label}
     </button>

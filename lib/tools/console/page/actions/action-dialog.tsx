@@ -1,143 +1,218 @@
-import { useEffect, useState } from 'preact/hooks';
-import type { ActionOutcome, Preview } from '../../../operations/action.ts';
+import { useMutation, useQuery, useQueryClient } from '@tanstack/preact-query';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ErrorBanner } from '../components/banner.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { FactList } from '../components/fact-list.tsx';
 import { useOverlays } from '../shell/overlays.tsx';
 import { useSource } from '../shell/source.ts';
 import { SourceName } from '../shell/source-name.tsx';
-import { useRequest } from '../use-request.ts';
-import type { Action, Values } from './action.ts';
+import {
+  type Action,
+  type Field,
+  fetchPreview,
+  type ShownPreview,
+  useApply,
+  type Values,
+} from './action.ts';
 import { Command } from './command.tsx';
-import { Confirmation, FieldInput, TextInput } from './inputs.tsx';
-import { useShowOutcome } from './use-show-outcome.tsx';
+import { Confirmation, FieldInput } from './inputs.tsx';
 
 /**
- * The web console's dialog for an action, such as retrying a job. It shows the action's input fields and a *preview* of
- * what the action would do, and applies the action when the user submits. A dangerous action's preview may include
- * a `confirmation`, which is a text that the user must type first.
+ * The web console's dialog for an action, such as retrying a job. It shows the action's fields and a *preview* of what
+ * the action would do with their present values, and applies the action when the user submits.
  *
  * For a real deployment, the dialog also shows the equivalent terminal command, and it has a submit button only if the
  * console was started with `--write`.
  */
 export function ActionDialog({ action }: { action: Action }) {
-  const { fields = [] } = action;
-  const { kind, canWrite } = useSource();
+  const { fields } = action;
+  const { canWrite } = useSource();
   const [values, setValues] = useState<Values>(
     Object.fromEntries(fields.map(({ name, initial }) => [name, initial])),
   );
-  const [reason, setReason] = useState('');
   const [typed, setTyped] = useState('');
-  const { preview, error, previewedValues, refusedValues } = usePreview(action, values);
-  const applying = useApply(() => action.apply(values, reason.trim() || undefined));
+  const request = toRequest(action, fields, values);
+  const previewing = usePreview(action, values);
+  const { preview, error, lastPreview, options } = previewing;
+  const submitting = useSubmit(action, options);
   const isOffered = canWrite && preview?.isPossible !== false;
-  // A choice, such as the step from which a retry starts, decides which work runs. So the user can't submit until the
-  // preview for the current choices has arrived.
-  const areChoicesPreviewed = fields.every(
-    ({ name, kind }) => kind !== 'choice' || previewedValues?.[name] === values[name],
+  const canSubmit = canWrite && isReady(action, previewing, typed) && !submitting.isBusy;
+  function change(name: string, value: unknown) {
+    if (submitting.isBusy) return;
+    setValues((last) => ({ ...last, [name]: value }));
+    submitting.forgetError();
+  }
+  const shown = fields.filter(
+    ({ name, isNote }) =>
+      (values[name] || !lastPreview?.unusedFields?.includes(name)) &&
+      (isOffered || !isNote || !canWrite),
   );
-  const isReady = canWrite && isConfirmed(preview, typed) && areChoicesPreviewed;
-
-  // A new JSON field holds `{}`, which most schemas reject. That error only means that the user hasn't typed yet.
-  const isUnfilled = fields.some(
-    ({ name, kind }) => kind === 'json' && refusedValues?.[name] === '{}',
+  const renderField = (field: Field) => (
+    <FieldInput
+      key={field.name}
+      field={field}
+      value={values[field.name]}
+      onInput={(value) => change(field.name, value)}
+    />
   );
 
   return (
-    <Dialog title={preview?.title ?? action.label} onSubmit={() => isReady && applying.start()}>
+    <Dialog
+      title={preview?.title ?? action.label}
+      onSubmit={() => canSubmit && submitting.start({ request, values, preview })}
+    >
       <p>
         <SourceName />
       </p>
-      {fields.map((field) => (
-        <FieldInput
-          key={field.name}
-          field={field}
-          value={values[field.name] ?? ''}
-          onInput={(value) => setValues({ ...values, [field.name]: value })}
-        />
-      ))}
-      <FactList facts={preview?.effects} />
-      {isOffered && action.takesReason && kind === 'deployment' && (
-        <TextInput label="Reason" value={reason} onInput={setReason} />
-      )}
+      {shown.filter(({ isNote }) => !isNote).map(renderField)}
+      <Effects {...previewing} />
+      {shown.filter(({ isNote }) => isNote).map(renderField)}
       {isOffered && (
         <Confirmation expected={preview?.confirmation} value={typed} onInput={setTyped} />
       )}
-      <Problem error={error ?? applying.error} isUnfilled={isUnfilled} />
-      {!error && <Command action={action} preview={preview} />}
+      <Problem error={error ?? submitting.error} isUnfilled={isUnfilled(fields, values)} />
+      <Command action={action} request={request} preview={preview} />
       <Buttons
-        label={isOffered ? (preview?.button ?? action.label) : undefined}
-        isEnabled={isReady && !applying.isBusy}
+        label={isOffered ? ((preview ?? lastPreview)?.button ?? action.label) : undefined}
+        isEnabled={canSubmit}
+        isBusy={submitting.isBusy}
       />
     </Dialog>
   );
 }
 
-/**
- * Fetches the action's preview immediately, and again whenever the user has changed a field and paused for 300 ms. If
- * the new values cause an error, the last successful preview is kept.
- */
+/** An empty field counts as absent. */
+function toRequest({ request }: Action, fields: readonly Field[], values: Values): Values {
+  return {
+    ...request,
+    ...Object.fromEntries(fields.map(({ name }) => [name, values[name] || undefined])),
+  };
+}
+
+/** Fetches the preview immediately, and again whenever the user has changed a field and paused for 300 ms. */
 function usePreview(action: Action, values: Values) {
-  const [state, setState] = useState<{
-    preview?: Preview | undefined;
-    /** The values for which `preview` was made. */
-    previewedValues?: Values;
-    error?: Error;
-    /** The values that have caused the error. */
-    refusedValues?: Values;
-  }>({});
-  const [initialValues] = useState(values);
+  const fields = action.fields.filter(({ isNote }) => !isNote);
+  const request = toRequest(action, fields, values);
+  const [dialogId] = useState(() => crypto.randomUUID());
+  const key = JSON.stringify(request);
+  const [settledKey, settle] = useState(key);
   useEffect(() => {
-    let isCurrent = true;
-    async function ask() {
-      try {
-        const preview = await action.preview(values);
-        if (isCurrent) setState({ preview, previewedValues: values });
-      } catch (error) {
-        if (isCurrent)
-          setState((last) => ({ ...last, error: error as Error, refusedValues: values }));
-      }
-    }
-    const timer = setTimeout(() => void ask(), values === initialValues ? 0 : 300);
-    return () => {
-      isCurrent = false;
-      clearTimeout(timer);
-    };
-  }, [action, values, initialValues]);
-  return state;
+    const timer = setTimeout(() => settle(key), 300);
+    return () => clearTimeout(timer);
+  }, [key]);
+
+  const missing = fields.find(
+    ({ name, isRequired, advice }) => (isRequired || advice) && !values[name],
+  );
+  const advice = missing && (missing.advice ?? `Fill in “${missing.label}”.`);
+  const options = {
+    queryKey: ['preview', dialogId, key],
+    queryFn: () => fetchPreview(action, request),
+  };
+  const { data: preview, error } = useQuery({
+    ...options,
+    enabled: key === settledKey && !missing,
+  });
+  // It keeps the dialog's fields and its button in place while the next preview is on its way.
+  const lastPreview = useRef(preview);
+  if (preview) lastPreview.current = preview;
+  return { preview, error: error ?? undefined, advice, lastPreview: lastPreview.current, options };
 }
 
-function isConfirmed(preview: Preview | undefined, typed: string): boolean {
-  return preview?.isPossible === true && typed.trim() === (preview.confirmation ?? '');
+type Previewing = ReturnType<typeof usePreview>;
+
+/** The user must have seen the preview of a risky action. For any other action, they needn't wait for it. */
+function isReady(
+  action: Action,
+  { preview, lastPreview, error, advice }: Previewing,
+  typed: string,
+): boolean {
+  if (preview === undefined) return !(lastPreview ?? action).isRisky && !error && !advice;
+  return preview.isPossible && typed.trim() === (preview.confirmation ?? '');
 }
 
-function useApply(apply: () => Promise<ActionOutcome>) {
+function Effects({ preview, error, advice }: Previewing) {
+  if (advice) return <FactList facts={[[advice]]} />;
+  if (preview) return <FactList facts={preview.effects} />;
+  return error ? null : <p class="loading">Checking what would happen…</p>;
+}
+
+interface Submission {
+  readonly request: Values;
+  readonly values: Values;
+  /** Absent if the user has clicked before the preview for these values arrived. */
+  readonly preview: ShownPreview | undefined;
+}
+
+function useSubmit(action: Action, previewOptions: Previewing['options']) {
+  const client = useQueryClient();
   const { showDialog } = useOverlays();
-  const showOutcome = useShowOutcome();
-  const request = useRequest<void>();
-  async function applyAndClose() {
-    showOutcome(await apply());
-    showDialog(undefined);
-  }
-  return { ...request, start: () => request.start(applyAndClose) };
+  // When the answer arrives, the user may have closed this dialog and opened another one.
+  const isOpen = useRef(true);
+  useLayoutEffect(() => {
+    return () => {
+      isOpen.current = false;
+    };
+  }, []);
+  const applying = useApply(() => isOpen.current);
+  const submitting = useMutation({
+    async mutationFn({ request, values, preview: seen }: Submission): Promise<void> {
+      const preview = seen ?? (await client.fetchQuery<ShownPreview>(previewOptions));
+      if (
+        !seen &&
+        (preview.isRisky || preview.confirmation || !preview.isPossible || !isOpen.current)
+      )
+        return;
+      action.onSubmit?.(values);
+      // After a refusal, the user can correct the fields. But an unknown outcome must not invite a second click.
+      const staysOpen = await applying.mutateAsync({ action, request, preview }).then(
+        () => false,
+        ({ isCertain }) => isCertain,
+      );
+      if (isOpen.current && !staysOpen) showDialog(undefined);
+    },
+  });
+  return {
+    start: submitting.mutate,
+    isBusy: submitting.isPending,
+    error: applying.error ?? undefined,
+    forgetError: applying.reset,
+  };
 }
 
-/** Shows an error. If the JSON is merely not filled in yet, it shows the error as a hint about what to type. */
-function Problem({ error, isUnfilled }: { error: Error | undefined; isUnfilled: boolean }) {
-  if (!isUnfilled) return <ErrorBanner error={error} />;
+/** A new JSON field holds `{}`, which most schemas reject. That error only means that the user hasn't typed yet. */
+function isUnfilled(fields: readonly Field[], values: Values): boolean {
+  return fields.some(({ name, kind }) => kind === 'json' && values[name] === '{}');
+}
+
+/** Shows an error. If the JSON is merely not filled in yet, it shows the refusal as a hint about what to type. */
+function Problem({
+  error,
+  isUnfilled,
+}: {
+  error: (Error & { isCertain?: boolean }) | undefined;
+  isUnfilled: boolean;
+}) {
+  if (!isUnfilled || !error?.isCertain) return <ErrorBanner error={error} />;
   return (
     <details>
       <summary>Fill in the JSON. What is missing?</summary>
-      <p>{error?.message}</p>
+      <p>{error.message}</p>
     </details>
   );
+}
+
+interface ButtonsProps {
+  readonly label: string | undefined;
+  readonly isEnabled: boolean;
+  readonly isBusy: boolean;
 }
 
 /**
  * Shows Close, and a submit button if there is a `label`. Both ignore the second click of a double click (`detail`
  * counts the clicks), because the first click may have opened this dialog right under the pointer.
  */
-function Buttons({ label, isEnabled }: { label: string | undefined; isEnabled: boolean }) {
+function Buttons({ label, isEnabled, isBusy }: ButtonsProps) {
   const { showDialog } = useOverlays();
   return (
     <div class="buttons">
@@ -149,6 +224,7 @@ function Buttons({ label, isEnabled }: { label: string | undefined; isEnabled: b
           type="submit"
           class="primary"
           aria-disabled={!isEnabled}
+          aria-busy={isBusy}
           onClick={(event) => event.detail > 1 && event.preventDefault()}
         >
           {label}

@@ -1,16 +1,25 @@
-import type { Preview } from '../../../operations/action.ts';
+import { formatRequest } from '../../../operations/description.ts';
 import { CopyButton } from '../components/copy-button.tsx';
-import { useSource } from '../shell/source.ts';
-import type { Action } from './action.ts';
+import { useOperation, useSource } from '../shell/source.ts';
+import type { Action, ShownPreview, Values } from './action.ts';
+
+interface CommandProps {
+  readonly action: Action;
+  readonly request: Values;
+  readonly preview: ShownPreview | undefined;
+}
 
 /** Shows the terminal command that performs the same action on a deployment. */
-export function Command({ action, preview }: { action: Action; preview: Preview | undefined }) {
-  const { kind, canWrite, canSubmit } = useSource();
+export function Command({ action, request, preview }: CommandProps) {
+  const { kind, canWrite, canSubmit, commandStyle } = useSource();
+  const operation = useOperation(action.operation);
   if (kind !== 'deployment') return null;
   // Without the project's config, the console can't validate JSON (`canSubmit` is false). The command can, so we show
   // it even though the action is impossible here.
-  const needsTerminal = !canSubmit && action.fields?.some((field) => field.kind === 'json');
-  const command = preview?.isPossible || needsTerminal ? preview?.command : undefined;
+  const needsTerminal = !canSubmit && action.fields.some((field) => field.kind === 'json');
+  const isShown = preview !== undefined && (preview.isPossible || needsTerminal);
+  const command =
+    isShown && formatRequest(commandStyle, operation, { ...request, ...preview.pins });
   return (
     <>
       {!canWrite && (

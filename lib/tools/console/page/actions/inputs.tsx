@@ -1,18 +1,36 @@
 import type { ComponentChildren } from 'preact';
 import type { Field } from './action.ts';
 
-interface InputProps {
-  readonly value: string;
-  onInput(value: string): void;
+interface FieldInputProps {
+  readonly field: Field;
+  readonly value: unknown;
+  onInput(value: string | boolean): void;
 }
 
-export function FieldInput({ field, value, onInput }: InputProps & { field: Field }) {
-  if (field.kind === 'choice')
+export function FieldInput({ field, value = '', onInput }: FieldInputProps) {
+  const { kind, name, label, choices } = field;
+  if (kind === 'flag')
+    return (
+      <label class="flag">
+        <input
+          type="checkbox"
+          name={name}
+          checked={value === true}
+          onChange={(event) => onInput(event.currentTarget.checked)}
+        />
+        {label}
+      </label>
+    );
+  if (choices !== undefined)
     return (
       <label>
-        {field.label}
-        <select value={value} onChange={(event) => onInput(event.currentTarget.value)}>
-          {field.choices.map((choice) => (
+        {label}
+        <select
+          name={name}
+          value={String(value)}
+          onChange={(event) => onInput(event.currentTarget.value)}
+        >
+          {[...(field.initial ? [] : ['']), ...choices].map((choice) => (
             <option key={choice} value={choice}>
               {choice}
             </option>
@@ -20,28 +38,49 @@ export function FieldInput({ field, value, onInput }: InputProps & { field: Fiel
         </select>
       </label>
     );
-  if (field.kind === 'text')
-    return <TextInput label={field.label} value={value} onInput={onInput} />;
+  if (kind !== 'json' && kind !== 'body') {
+    const placeholder = kind === 'time' ? timeExample : undefined;
+    return (
+      <TextInput
+        name={name}
+        label={label}
+        placeholder={placeholder}
+        value={String(value)}
+        onInput={onInput}
+      />
+    );
+  }
   return (
     <label>
-      {field.label}
+      {label}
       <textarea
+        name={name}
         rows={7}
         spellcheck={false}
-        value={value}
+        value={String(value)}
         onInput={(event) => onInput(event.currentTarget.value)}
       />
     </label>
   );
 }
 
-export function TextInput({ label, value, onInput }: InputProps & { label: ComponentChildren }) {
+export const timeExample = '2h or 2026-12-01T13:00Z';
+
+interface TextInputProps {
+  readonly name?: string;
+  readonly label: ComponentChildren;
+  readonly placeholder?: string | undefined;
+  readonly value: string;
+  onInput(value: string): void;
+}
+
+function TextInput({ label, onInput, ...input }: TextInputProps) {
   return (
     <label>
       <span>{label}</span>
       <input
         autocomplete="off"
-        value={value}
+        {...input}
         onInput={(event) => onInput(event.currentTarget.value)}
       />
     </label>
@@ -51,7 +90,7 @@ export function TextInput({ label, value, onInput }: InputProps & { label: Compo
 export function Confirmation({
   expected,
   ...input
-}: InputProps & { expected: string | undefined }) {
+}: Omit<TextInputProps, 'label'> & { expected: string | undefined }) {
   if (expected === undefined) return null;
   return (
     <TextInput

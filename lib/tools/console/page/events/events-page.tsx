@@ -1,13 +1,13 @@
 import type { UnpublishedEvent } from '../../../operations/events.ts';
-import { api, readBody } from '../api.ts';
 import { JobLink } from '../components/job-link.tsx';
-import { ResultList } from '../components/read-result.tsx';
+import { Filters, Paged, useListAddress } from '../components/list.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { QueueButton } from '../queues/queue-button.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useSource } from '../shell/source.ts';
+import { useRead } from '../use-read.ts';
 import { PostgresBacklog } from './postgres-backlog.tsx';
 
 const columns: readonly Column<UnpublishedEvent>[] = [
@@ -23,7 +23,9 @@ const columns: readonly Column<UnpublishedEvent>[] = [
 ];
 
 export function EventsPage() {
-  const poll = usePoll('events', () => readBody(api.events.$get()));
+  const names = useSource().catalog.jobs.map(({ name }) => name);
+  const list = useListAddress('events');
+  const poll = useRead('events', list.request);
   return (
     <>
       <Title text="Events">
@@ -34,12 +36,13 @@ export function EventsPage() {
       <p class="intro">
         An event is listed here if publishing it has failed. New events wait for the relay.
       </p>
+      <Filters list={list} choices={{ name: names }} />
       <Loaded poll={poll}>
-        {(result) => (
+        {(page) => (
           <section class="card">
-            <ResultList result={result} subject="the events" empty="No event waits for a retry.">
+            <Paged list={list} page={page} empty="No event waits for a retry.">
               {(events) => <Table rows={events} columns={columns} getKey={({ event }) => event} />}
-            </ResultList>
+            </Paged>
           </section>
         )}
       </Loaded>

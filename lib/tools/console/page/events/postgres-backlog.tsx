@@ -1,13 +1,12 @@
 import { formatCommand } from '../../../operations/action.ts';
 import { formatNumber } from '../../../operations/format.ts';
 import type { WaitingGroup } from '../../../operations/postgres.ts';
-import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Unreadable } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { NowContext, Time } from '../components/time.tsx';
 import { useSource } from '../shell/source.ts';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 
 const columns: readonly Column<WaitingGroup>[] = [
   { title: 'Queue or topic', render: ({ target }) => <span class="name">{target}</span> },
@@ -30,7 +29,7 @@ const columns: readonly Column<WaitingGroup>[] = [
 /** It has a request of its own, so that a database that doesn't answer keeps nothing else from being shown. */
 export function PostgresBacklog() {
   const { commandStyle } = useSource();
-  const result = usePoll('postgres', () => readBody(api.postgres.$get())).answer?.data;
+  const result = useRead('postgres', {}).answer?.data;
   if (result === undefined) return null;
   if (result.kind === 'failed')
     return <Unreadable subject="the outbox in PostgreSQL" reason={result.reason} />;

@@ -1,6 +1,5 @@
 import type { Cause, GroupView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Finding } from '../components/finding.tsx';
 import { type Look, looks } from '../components/looks.ts';
@@ -9,13 +8,13 @@ import { OfferButtons } from '../job/job-buttons.tsx';
 import { ErrorCard } from '../queues/error-card.tsx';
 import { MessageButtons } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 import { Lane } from './lane.tsx';
 import { SemaphoreTable } from './semaphore-table.tsx';
 
 export function GroupPage() {
   const { name = '', key = '' } = useQuery<'name' | 'key'>();
-  const poll = usePoll('group', () => readBody(api.group.$get({ query: { name, key } })));
+  const poll = useRead('group', { name, key });
   const trail = [['Groups', 'groups'], [name]] as const;
   const allJobs = <a href={toAddress({ kind: 'jobs', group: key })}>All jobs of this group</a>;
   return (

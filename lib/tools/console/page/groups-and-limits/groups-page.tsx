@@ -1,14 +1,13 @@
 import { toAddress } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { FilterField } from '../components/filter-field.tsx';
 import { Title } from '../components/title.tsx';
 import { FailingMessagesIfAny, useFailingMessages } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 import { GroupTable } from './group-table.tsx';
 
 export function GroupsPage() {
-  const poll = usePoll('groups', () => readBody(api.groups.$get()));
+  const poll = useRead('groups', {});
   return (
     <>
       <Title text="Groups">

@@ -2,20 +2,19 @@ import { Fragment } from 'preact';
 import { formatCount, formatLength } from '../../../operations/format.ts';
 import type { LimitView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { FilterField } from '../components/filter-field.tsx';
 import { ResultList } from '../components/read-result.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 import { SemaphoreTable } from './semaphore-table.tsx';
 import { Slots } from './slots.tsx';
 
 /** Shows all limits, or the one that the address names. */
 export function LimitsPage() {
   const query = useQuery<'name' | 'key'>();
-  const poll = usePoll(JSON.stringify(query), () => readBody(api.limits.$get({ query })));
+  const poll = useRead('limits', query);
   return (
     <>
       <Title text={query.name ?? 'Limits'} trail={query.name ? [['Limits', 'limits']] : []} />

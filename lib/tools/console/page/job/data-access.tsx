@@ -2,7 +2,7 @@ import { Lock } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import type { JobData } from '../../../operations/jobs/views.ts';
 import { Unreadable } from '../components/read-result.tsx';
-import type { Poll } from '../use-poll.ts';
+import type { Poll } from '../use-read.ts';
 
 /** The data of a job or a message that may be personal. One click reveals all of it. */
 export interface DataAccess<Data = JobData> extends Poll<Data> {

@@ -1,6 +1,6 @@
 import { formatCount } from '../../../operations/format.ts';
 import type { JobData, JobSummary } from '../../../operations/jobs/views.ts';
-import { api } from '../api.ts';
+import { toApiUrl } from '../api.ts';
 import { Card, Heading } from '../components/card.tsx';
 import { CopyButton } from '../components/copy-button.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
@@ -70,7 +70,7 @@ function ResultFile({ file }: { file: JobData['files'][number] }) {
   const { key, contentType, size } = file;
   const name = key.split('/').at(-1);
   const download = useSource().kind === 'dev' && (
-    <a class="button link" href={api.dev.file.$url({ query: { key } }).href} download={name}>
+    <a class="button link" href={toApiUrl('dev/file', { key })} download={name}>
       Download
     </a>
   );

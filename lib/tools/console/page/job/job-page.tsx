@@ -2,15 +2,13 @@ import { useState } from 'preact/hooks';
 import { formatKey } from '../../../operations/format.ts';
 import type { JobDetails } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { FactList } from '../components/fact-list.tsx';
 import { getJobLook } from '../components/looks.ts';
 import { Sentence } from '../components/sentence.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { useSource } from '../shell/source.ts';
-import { useUpdates } from '../updates.ts';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 import { ChangesCard } from './changes-card.tsx';
 import { ChildrenCard } from './children-card.tsx';
 import type { DataAccess } from './data-access.tsx';
@@ -20,26 +18,17 @@ import { SpanPanel } from './span-panel.tsx';
 import { Waterfall } from './waterfall.tsx';
 import { findRowToShow, listRows } from './waterfall-layout.ts';
 
-/** The web console's page for one job. `usePoll` keeps fetching the job from the console's server. */
+/** The web console's page for one job. `useRead` keeps fetching the job from the console's server. */
 export function JobPage() {
   const { id = '' } = useQuery<'id'>();
   // A job's data, such as its input, may be personal. So for a deployment, we fetch it only after the user asks for it.
   const [isRevealed, setRevealed] = useState(!useSource().isDataHidden);
   // Counting a very large number of child jobs is expensive, so the server does that only if the user asks.
   const [countsAllChildren, setCountsAllChildren] = useState(false);
-  const { refresh } = useUpdates();
-  const query = countsAllChildren ? ({ id, countsAllChildren: 'true' } as const) : { id };
-  const poll = usePoll(id, () => readBody(api.job.$get({ query })));
-  // `usePoll` fetches nothing while its first argument is `undefined`.
-  const dataPoll = usePoll(isRevealed ? id : undefined, () =>
-    readBody(api.job.data.$get({ query: { id } })),
-  );
+  const poll = useRead('job', countsAllChildren ? { id, countsAllChildren: 'true' } : { id });
+  const dataPoll = useRead('job/data', isRevealed ? { id } : undefined);
   // While the data is hidden, the cards show a button that calls `reveal`.
   const access = { ...dataPoll, reveal: isRevealed ? undefined : () => setRevealed(true) };
-  function countChildren() {
-    setCountsAllChildren(true);
-    refresh();
-  }
   return (
     <>
       {poll.error && !poll.answer && <Title text={id} trail={[['Jobs', 'jobs']]} />}
@@ -51,7 +40,7 @@ export function JobPage() {
             <div class="thirds">
               <DataCard job={details.job} access={access} />
               {details.children.length > 0 && (
-                <ChildrenCard steps={details.children} onCount={countChildren} />
+                <ChildrenCard steps={details.children} onCount={() => setCountsAllChildren(true)} />
               )}
               <ChangesCard details={details} />
             </div>

@@ -1,8 +1,8 @@
 import type { BulkSelection } from '../../../operations/jobs/actions/requests.ts';
 import type { JobFilters } from '../../../operations/jobs/actions/select.ts';
-import { type Action, createYesOrNoField, type Values } from '../actions/action.ts';
-import { ActionButton } from '../actions/action-button.tsx';
-import { api, readBody } from '../api.ts';
+import { type Action, createYesOrNoField, type Values } from '../old/action.ts';
+import { ActionButton } from '../old/action-button.tsx';
+import { postOld } from '../old/api.ts';
 
 interface BulkButtonsProps {
   readonly filters: JobFilters;
@@ -27,7 +27,7 @@ export function BulkButtons({ filters, retryLabel, cancelLabel }: BulkButtonsPro
 /** Each preview is read once, so the action changes only the jobs that the dialog has counted. */
 async function createBulkAction(selection: BulkSelection): Promise<Action> {
   const readPreview = (includeHandled: boolean) =>
-    readBody(api.previews.jobs.$post({ json: { ...selection, includeHandled } }));
+    postOld('previews/jobs', { ...selection, includeHandled });
   const usual = await readPreview(false);
   const withHandled = usual.omitsHandled ? await readPreview(true) : usual;
   const includesHandled = (values: Values) => values['includeHandled'] === 'yes';
@@ -41,7 +41,7 @@ async function createBulkAction(selection: BulkSelection): Promise<Action> {
     apply(values, reason) {
       const { jobs } = getPreview(values);
       const json = { kind: selection.kind, jobs, reason, includeHandled: includesHandled(values) };
-      return readBody(api.actions.jobs.$post({ json }));
+      return postOld('actions/jobs', json);
     },
   };
 }

@@ -2,17 +2,16 @@ import { Search } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { toAddress, useQuery } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { Finding } from '../components/finding.tsx';
 import { ResultList } from '../components/read-result.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 
 export function SearchPage() {
   const { text = '' } = useQuery<'text'>();
   const { route } = useLocation();
-  const poll = usePoll(text, () => readBody(api.search.$get({ query: { text } })));
+  const poll = useRead('search', { text });
   const found = poll.answer?.data;
   const [first, second] = found?.kind === 'read' ? found.value : [];
   const onlyMatch = first && !second ? toAddress(first.to) : undefined;

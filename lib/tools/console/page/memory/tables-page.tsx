@@ -1,18 +1,17 @@
 import { formatNumber } from '../../../operations/format.ts';
-import type { listTableRows } from '../../memory.ts';
-import { api, readBody } from '../api.ts';
+import type { listTableRows } from '../../../operations/memory.ts';
 import { Card } from '../components/card.tsx';
 import { Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 
 /** Shows the rows that the user's jobs, queues and consumers have written to tables in memory. */
 export function TablesPage() {
   return (
     <>
       <Title text="Tables" />
-      <Loaded poll={usePoll('tables', () => readBody(api.tables.$get()))}>
+      <Loaded poll={useRead('tables', {})}>
         {(tables) =>
           tables.length === 0 ? (
             <p>No job, queue or consumer uses a table.</p>

@@ -1,7 +1,6 @@
 import { summarizeAlerts } from '../../../operations/format.ts';
 import type { JobTotals } from '../../../operations/jobs/views.ts';
 import type { QueueTotals } from '../../../operations/queues/views.ts';
-import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { NameLink } from '../components/job-link.tsx';
 import { createCountColumn } from '../components/read-result.tsx';
@@ -10,7 +9,7 @@ import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { useSource } from '../shell/source.ts';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 import { Alerts } from './alerts.tsx';
 
 /**
@@ -21,7 +20,7 @@ import { Alerts } from './alerts.tsx';
  */
 export function OverviewPage() {
   const { kind } = useSource();
-  const poll = usePoll('overview', () => readBody(api.overview.$get()));
+  const poll = useRead('overview', {});
   return (
     <>
       <Title text={poll.answer && !poll.error ? summarizeAlerts(poll.answer.data) : 'Overview'} />

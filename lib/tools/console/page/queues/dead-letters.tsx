@@ -5,14 +5,14 @@ import type {
   QueueView,
 } from '../../../operations/queues/views.ts';
 import { code, joinSentences, say, time } from '../../../operations/text.ts';
-import { api, readBody } from '../api.ts';
+import { readOnce } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
 import { Card } from '../components/card.tsx';
 import { Finding } from '../components/finding.tsx';
 import { looks } from '../components/looks.ts';
 import { ResultList, Unreadable } from '../components/read-result.tsx';
 import { useNow } from '../components/time.tsx';
-import { useRequest } from '../use-request.ts';
+import { useRequest } from '../old/use-request.ts';
 import { QueueButton } from './queue-button.tsx';
 
 /**
@@ -27,7 +27,8 @@ export function DeadLetters({ queue, count }: { queue: string; count: QueueView[
   // `useNow` is the time at which the page's data was read. A redrive or a purge leaves out messages that failed after
   // `until`, so that it only affects the dead letters that the operator knew about.
   const until = useNow();
-  const list = () => listing.start(() => readBody(api['dead-letters'].$post({ json: { queue } })));
+  const list = () =>
+    listing.start(() => readOnce('dead-letters', { queue }).then(({ data }) => data));
   // A redrive or a purge makes the list out of date, so we then replace it with an empty result.
   const clearList = () => listing.start(async () => undefined);
   // `total` is undefined if the count couldn't be read, and null if the queue has no dead-letter queue.

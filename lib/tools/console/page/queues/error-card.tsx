@@ -4,22 +4,19 @@ import type { SavedBody } from '../../../../queues/failure-rows.ts';
 import type { FailingMessageView } from '../../../operations/queues/views.ts';
 import { code, say } from '../../../operations/text.ts';
 import { toAddress } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { Card, Heading } from '../components/card.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { Revealed } from '../job/data-access.tsx';
 import { StackTrace } from '../job/stack-trace.tsx';
 import { useSource } from '../shell/source.ts';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 
 /** Shows a message's error, and its body if it blocks its group. On a deployment, they are read only after a click. */
 export function ErrorCard({ message }: { message: FailingMessageView }) {
   const { queue, id, requestId, isBlocking } = message;
   const [isRevealed, setRevealed] = useState(!useSource().isDataHidden);
-  const poll = usePoll(isRevealed ? id : undefined, () =>
-    readBody(api['message-error'].$get({ query: { queue, id } })),
-  );
+  const poll = useRead('message-error', isRevealed ? { queue, id } : undefined);
   const access = { ...poll, reveal: isRevealed ? undefined : () => setRevealed(true) };
   const note = requestId && <Sentence text={say`Request id ${code(requestId)}`} />;
   const toQueue = <a href={toAddress({ kind: 'queue', name: queue })}>Open queue</a>;

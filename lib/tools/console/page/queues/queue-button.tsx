@@ -1,9 +1,7 @@
-import type { InferRequestType } from 'hono/client';
-import type { Action } from '../actions/action.ts';
-import { ActionButton } from '../actions/action-button.tsx';
-import { api, readBody } from '../api.ts';
-
-type QueueAction = InferRequestType<typeof api.actions.queue.$post>['json'];
+import type { QueueAction } from '../../../operations/queues/views.ts';
+import type { Action } from '../old/action.ts';
+import { ActionButton } from '../old/action-button.tsx';
+import { postOld } from '../old/api.ts';
 
 interface QueueButtonProps {
   readonly label: string;
@@ -17,10 +15,10 @@ export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonPr
   const createAction = (): Action => ({
     label,
     takesReason: request.kind === 'skip-message',
-    preview: () => readBody(api.previews.queue.$post({ json: request })),
+    preview: () => postOld('previews/queue', request),
     async apply(_, reason) {
       const json = request.kind === 'skip-message' ? { ...request, reason } : request;
-      const outcome = await readBody(api.actions.queue.$post({ json }));
+      const outcome = await postOld('actions/queue', json);
       onDone?.();
       return outcome;
     },

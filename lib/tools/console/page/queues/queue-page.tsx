@@ -1,21 +1,20 @@
 import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { QueueView } from '../../../operations/queues/views.ts';
+import { ActionButton } from '../actions/action-button.tsx';
 import { useQuery } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { Unreadable } from '../components/read-result.tsx';
 import { Title } from '../components/title.tsx';
 import { WaitingMessages } from '../memory/waiting-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 import { DeadLetters } from './dead-letters.tsx';
 import { FailingMessagesIfAny, useFailingMessages } from './failing-messages.tsx';
-import { QueueButton } from './queue-button.tsx';
 import { ResourcesCard } from './resources-card.tsx';
 import { SendButton } from './send-button.tsx';
 
 export function QueuePage() {
   const { name = '' } = useQuery<'name'>();
-  const poll = usePoll(name, () => readBody(api.queue.$get({ query: { name } })));
+  const poll = useRead('queue', { name });
   const failing = useFailingMessages(name);
   const reading = poll.answer?.data.reading;
   const state = reading?.kind === 'failed' ? undefined : reading?.value;
@@ -26,10 +25,15 @@ export function QueuePage() {
         <div class="buttons">
           <SendButton name={name} />
           {state === 'active' && (
-            <QueueButton label="Pause" request={{ kind: 'pause', queue: name }} />
+            <ActionButton operation="queue/pause" label="Pause" request={{ queue: name }} />
           )}
           {state === 'paused' && (
-            <QueueButton label="Resume" request={{ kind: 'resume', queue: name }} isPrimary />
+            <ActionButton
+              operation="queue/resume"
+              label="Resume"
+              request={{ queue: name }}
+              isPrimary
+            />
           )}
         </div>
       </Title>

@@ -1,7 +1,7 @@
 import { Send } from 'lucide-preact';
-import type { Action, Field, Values } from '../actions/action.ts';
-import { ActionButton } from '../actions/action-button.tsx';
-import { api, readBody } from '../api.ts';
+import type { Action, Field, Values } from '../old/action.ts';
+import { ActionButton } from '../old/action-button.tsx';
+import { postOld } from '../old/api.ts';
 import { useOverlays } from '../shell/overlays.tsx';
 import { useSource } from '../shell/source.ts';
 
@@ -13,7 +13,8 @@ export function SendButton({ name }: { name: string }) {
   const { lastMessages } = useOverlays();
   const queue = catalog.queues.find((other) => other.name === name && other.kind === 'queue');
   if (kind !== 'dev' || queue === undefined) return null;
-  const createAction = () => createSending(name, queue.address.endsWith('.fifo'), lastMessages);
+  const createAction = () =>
+    createSending(name, queue.address.endsWith('.fifo'), lastMessages as never);
   return <ActionButton label={label} Icon={Send} alwaysOpensDialog createAction={createAction} />;
 }
 
@@ -34,7 +35,7 @@ function createSending(queue: string, isFifo: boolean, lastMessages: Map<string,
     apply(values) {
       lastMessages.set(queue, values);
       const { group, body = '' } = values;
-      return readBody(api.dev.message.$post({ json: { queue, group, body } }));
+      return postOld('dev/message', { queue, group, body });
     },
   };
 }

@@ -1,6 +1,5 @@
 import type { ScheduleView } from '../../../operations/schedules.ts';
 import { toAddress } from '../address.ts';
-import { api, readBody } from '../api.ts';
 import { NameLink } from '../components/job-link.tsx';
 import { looks } from '../components/looks.ts';
 import { ResultList } from '../components/read-result.tsx';
@@ -8,7 +7,7 @@ import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
-import { usePoll } from '../use-poll.ts';
+import { useRead } from '../use-read.ts';
 
 const columns: readonly Column<ScheduleView>[] = [
   {
@@ -23,7 +22,7 @@ const columns: readonly Column<ScheduleView>[] = [
 ];
 
 export function SchedulesPage() {
-  const poll = usePoll('schedules', () => readBody(api.schedules.$get()));
+  const poll = useRead('schedules', {});
   return (
     <>
       <Title text="Schedules" />

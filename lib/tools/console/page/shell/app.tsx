@@ -3,16 +3,16 @@
  * `lanekeeper dev` that the console shows. It then renders the sidebar, the header and the page that the URL names.
  */
 
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { api, readBody } from '../api.ts';
+import type { SourceDescription } from '../../source.ts';
+import { toApiUrl } from '../api.ts';
 import { Banner, ErrorBanner } from '../components/banner.tsx';
 import { NowContext } from '../components/time.tsx';
 import { findPage } from '../pages.tsx';
 import { UpdatesContext, useUpdatesState } from '../updates.ts';
-import { usePoll } from '../use-poll.ts';
+import { useAnswer } from '../use-read.ts';
 import { Header } from './header.tsx';
-import { type LastRead, ReportReadContext } from './loaded.tsx';
 import { OverlaysProvider } from './overlays.tsx';
 import { Sidebar } from './sidebar.tsx';
 import { SourceContext, useSource } from './source.ts';
@@ -27,11 +27,12 @@ export function App() {
 }
 
 function Connection() {
-  const { answer, error } = usePoll('source', () => readBody(api.source.$get()));
+  const { answer, error } = useAnswer<SourceDescription>(toApiUrl('source'));
   if (answer === undefined)
     return (
       <main class="alone">
         <ErrorBanner error={error} />
+        {!error && <p class="loading">Reading…</p>}
       </main>
     );
   return (
@@ -50,17 +51,17 @@ function Frame() {
   const { path, query } = useLocation();
   // The path is `/<token>/<page>`, where the token is the secret that grants access to the console.
   const page = findPage(path.split('/')[2] ?? 'overview');
-  // The page reports its latest request for data, so that the header can show the status of that request.
-  const [lastRead, reportRead] = useState<LastRead>();
   // When `pageKey` changes, Preact mounts the page again, which resets its state. For a page in the menu, such as the
   // list of jobs, the query only holds filters, so we leave it out of the key. For the other pages, the query says what
-  // to show, such as which job, so a new query must reset the page.
-  const pageKey = page.menu ? page.name : JSON.stringify([page.name, query]);
+  // to show, such as which job, so a new query must reset the page. A parameter with a dot belongs to one of its lists.
+  const subject = Object.entries(query).filter(([name]) => !name.includes('.'));
+  const pageKey = page.menu ? page.name : JSON.stringify([page.name, subject]);
   const main = useFocusAfterNavigation(pageKey);
+  useEffect(() => keepFocus(main.current), [main]);
   return (
     <>
       <Sidebar current={page.parent ?? page.name} onSkip={() => main.current?.focus()} />
-      <Header lastRead={lastRead} />
+      <Header />
       <main ref={main} tabIndex={-1}>
         {source.kind === 'dev' && source.loadError !== undefined && (
           <Banner tone="red">
@@ -71,9 +72,7 @@ function Frame() {
             <pre>{source.loadError}</pre>
           </Banner>
         )}
-        <ReportReadContext.Provider value={reportRead}>
-          <page.Content key={pageKey} />
-        </ReportReadContext.Provider>
+        <page.Content key={pageKey} />
       </main>
     </>
   );
@@ -90,4 +89,25 @@ function useFocusAfterNavigation(pageKey: string) {
     scrollTo(0, 0);
   }, [pageKey]);
   return main;
+}
+
+/**
+ * Gives `<main>` the keyboard focus when the focused element disappears. That happens to a button after its action, so
+ * the dialog that the button has opened can't return the focus to it either.
+ */
+function keepFocus(main: HTMLElement | null): () => void {
+  let focused: Element | undefined;
+  const remember = ({ target }: Event) => {
+    focused = target as Element;
+  };
+  const observer = new MutationObserver(() => {
+    if (focused?.isConnected === false && document.activeElement === document.body)
+      main?.focus({ preventScroll: true });
+  });
+  addEventListener('focusin', remember);
+  observer.observe(document.body, { childList: true, subtree: true });
+  return () => {
+    removeEventListener('focusin', remember);
+    observer.disconnect();
+  };
 }

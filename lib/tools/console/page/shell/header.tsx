@@ -1,15 +1,15 @@
+import { useIsMutating } from '@tanstack/preact-query';
 import { Lock } from 'lucide-preact';
-import { useEffect, useReducer } from 'preact/hooks';
-import type { Duration } from '../../../../core/time.ts';
 import { formatAge, formatCount } from '../../../operations/format.ts';
 import { Time } from '../components/time.tsx';
 import { SubmitButton } from '../job/job-buttons.tsx';
 import { useUpdates } from '../updates.ts';
-import type { LastRead } from './loaded.tsx';
+import { type Freshness, useFreshness } from './freshness.ts';
 import { useSource } from './source.ts';
 import { SourceName } from './source-name.tsx';
 
-export function Header({ lastRead }: { lastRead: LastRead | undefined }) {
+export function Header() {
+  const freshness = useFreshness();
   const source = useSource();
   return (
     <header class="header">
@@ -21,7 +21,7 @@ export function Header({ lastRead }: { lastRead: LastRead | undefined }) {
               code loaded <Time time={source.loadedAt} as="distance" />
             </small>
           )}
-          <Freshness lastRead={lastRead} />
+          <DataAge freshness={freshness} />
           <span class="wide">
             <SubmitButton />
           </span>
@@ -30,8 +30,8 @@ export function Header({ lastRead }: { lastRead: LastRead | undefined }) {
       {source.kind === 'deployment' && (
         <>
           <Permission canWrite={source.canWrite} />
-          <Freshness lastRead={lastRead} />
-          <UpdateButton lastRead={lastRead} />
+          <DataAge freshness={freshness} />
+          <UpdateButton freshness={freshness} />
         </>
       )}
     </header>
@@ -49,46 +49,48 @@ function Permission({ canWrite }: { canWrite: boolean }) {
 }
 
 /** Says how old the data is, and what reading it costs. */
-function Freshness({ lastRead }: { lastRead: LastRead | undefined }) {
+function DataAge({ freshness }: { freshness: Freshness }) {
+  const { kind, readUnits, pollAfter } = freshness;
   const { state } = useUpdates();
-  useRenderEverySecond();
-  if (lastRead === undefined) return <small class="end" />;
-  const isLive = state === 'live' && !lastRead.hasFailed;
-  const age = formatAge((performance.now() - lastRead.receivedAt) as Duration);
+  const runningActions = useIsMutating({ mutationKey: ['action'] });
+  const isUpdating = state === 'live' && kind === 'current' && pollAfter !== undefined;
+  const isLive = isUpdating && readUnits === undefined;
+  const facts = [
+    isLive ? 'Live' : describeAge(freshness),
+    kind === 'overdue' && state === 'live' && 'waiting for an answer',
+    state === 'idle' && 'stopped after 15 min without input',
+    kind === 'current' && readUnits !== undefined && formatCount(readUnits, 'read unit'),
+    isUpdating && !isLive && `every ${formatAge(pollAfter)}`,
+    runningActions > 0 && `${formatCount(runningActions, 'action')} running`,
+  ];
   return (
-    <small class="end">
-      <i class={isLive ? 'dot green' : 'dot amber'} />
-      {isLive && lastRead.readUnits === undefined ? 'Live' : `Read ${age} ago`}
-      {state === 'idle' && ' · stopped after 15 min without input'}
-      {isLive && lastRead.readUnits !== undefined && (
-        <span class="wide">
-          {` · ${formatCount(lastRead.readUnits, 'read unit')}`}
-          {lastRead.pollAfter && ` · every ${formatAge(lastRead.pollAfter)}`}
-        </span>
-      )}
+    <small class="end freshness">
+      <i class={isUpdating ? 'dot green' : 'dot amber'} />
+      {facts.filter(Boolean).join(' · ')}
     </small>
   );
 }
 
-function useRenderEverySecond(): void {
-  const [, render] = useReducer<number, void>((count) => count + 1, 0);
-  useEffect(() => {
-    const timer = setInterval(render, 1_000);
-    return () => clearInterval(timer);
-  }, []);
+function describeAge({ kind, age }: Freshness): string {
+  if (kind === 'failed') return 'A read has failed';
+  return age === undefined ? 'Reading…' : `Read ${formatAge(age)} ago`;
 }
 
-function UpdateButton({ lastRead }: { lastRead: LastRead | undefined }) {
+function UpdateButton({ freshness }: { freshness: Freshness }) {
   const { state, setStopped, refresh } = useUpdates();
-  if (lastRead && lastRead.pollAfter === undefined)
-    return (
-      <button type="button" onClick={refresh}>
-        Read again
-      </button>
-    );
+  const waitsForClick = freshness.pollAfter === undefined && freshness.kind !== 'reading';
   return (
-    <button type="button" onClick={() => setStopped(state !== 'stopped')}>
-      {state === 'stopped' ? 'Resume updating' : 'Stop updating'}
-    </button>
+    <>
+      {waitsForClick && (
+        <button type="button" onClick={refresh}>
+          Read again
+        </button>
+      )}
+      {(freshness.isPolling || state === 'stopped') && (
+        <button type="button" onClick={() => setStopped(state !== 'stopped')}>
+          {state === 'stopped' ? 'Resume updating' : 'Stop updating'}
+        </button>
+      )}
+    </>
   );
 }

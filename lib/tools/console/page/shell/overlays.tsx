@@ -1,15 +1,17 @@
 /*
- * Holds what the web console shows on top of the current page: one dialog, and one toast with the result of an action.
+ * Holds what the web console shows on top of the current page: one dialog, and toasts with the results of actions.
  * Components open them through `useOverlays`.
  */
 
 import { X } from 'lucide-preact';
-import { type ComponentChildren, createContext, type VNode } from 'preact';
+import { type ComponentChildren, cloneElement, createContext, type VNode } from 'preact';
 import { useContext, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
+import type { Text } from '../../../operations/text.ts';
 import type { Values } from '../actions/action.ts';
 import { Banner } from '../components/banner.tsx';
 import type { Tone } from '../components/looks.ts';
+import { Sentence } from '../components/sentence.tsx';
 
 interface Overlays {
   /** Opens a dialog. Pass `undefined` to close the open dialog. */
@@ -24,7 +26,9 @@ interface Overlays {
 
 interface Toast {
   readonly tone: Tone;
-  readonly content: ComponentChildren;
+  readonly text: Text;
+  /** Whether the toast stays when a newer one appears. @default false */
+  readonly isKept?: boolean;
 }
 
 const OverlaysContext = createContext(undefined as unknown as Overlays);
@@ -36,38 +40,45 @@ export const useOverlays = (): Overlays => useContext(OverlaysContext);
  * because a refresh of the page's data may remove that button, and the dialog must then stay open and unchanged.
  */
 export function OverlaysProvider({ children }: { children: ComponentChildren }) {
-  const [dialog, showDialog] = useState<VNode>();
-  const [toast, showToast] = useState<Toast>();
-  const overlays = useMemo(() => ({ showDialog, showToast, lastMessages: new Map() }), []);
+  const [dialog, setDialog] = useState<VNode>();
+  const [toasts, setToasts] = useState<readonly Toast[]>([]);
+  const overlays = useMemo<Overlays>(
+    () => ({
+      // A new key makes sure that a dialog never inherits the state of the one that it replaces.
+      showDialog: (next) => setDialog(next && cloneElement(next, { key: crypto.randomUUID() })),
+      showToast: (toast) => setToasts((last) => [...last.filter(({ isKept }) => isKept), toast]),
+      lastMessages: new Map(),
+    }),
+    [],
+  );
   // Close the dialog when the address changes, for example because the user has clicked a link in the dialog.
   const { url } = useLocation();
-  useLayoutEffect(() => showDialog(undefined), [url]);
+  useLayoutEffect(() => setDialog(undefined), [url]);
+  const close = (toast: Toast) => setToasts((last) => last.filter((other) => other !== toast));
   useEffect(() => {
     // A green toast reports a success, and disappears by itself. Any other toast stays until the user closes it.
-    if (toast?.tone !== 'green') return;
-    const timer = setTimeout(() => showToast(undefined), 8_000);
+    const success = toasts.find(({ tone }) => tone === 'green');
+    if (success === undefined) return;
+    const timer = setTimeout(() => close(success), 8_000);
     return () => clearTimeout(timer);
-  }, [toast]);
+  }, [toasts]);
   return (
     <OverlaysContext.Provider value={overlays}>
       {children}
       {dialog}
       <section class="toast" aria-label="Result" aria-live="polite">
-        {toast && (
-          <>
+        {toasts.map((toast) => (
+          <div key={toast}>
             <Banner tone={toast.tone}>
-              <p>{toast.content}</p>
+              <p>
+                <Sentence text={toast.text} />
+              </p>
             </Banner>
-            <button
-              type="button"
-              class="link"
-              aria-label="Close"
-              onClick={() => showToast(undefined)}
-            >
+            <button type="button" class="link" aria-label="Close" onClick={() => close(toast)}>
               <X />
             </button>
-          </>
-        )}
+          </div>
+        ))}
       </section>
     </OverlaysContext.Provider>
   );

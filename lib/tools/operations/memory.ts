@@ -3,31 +3,26 @@
  * simulates AWS in memory, because the real SQS can't list its messages, and the real DynamoDB would need a scan.
  */
 
+import { fatal } from '../../core/failures/failure.ts';
 import type { Row } from '../../core/ports/store.ts';
-import {
-  isCursorKey,
-  listKeyAttributes,
-  pickKey,
-  resolveTable,
-  type TableReference,
-} from '../../core/ports/table.ts';
+import { isCursorKey, listKeyAttributes, pickKey, resolveTable } from '../../core/ports/table.ts';
 import type { Instant } from '../../core/time.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { parseReceivedJson, tryParseJson } from '../../core/values/json.ts';
-import type { MemoryStore } from '../../local/dynamodb/memory-store.ts';
-import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
 import type { StoredMessage } from '../../local/sqs/queue-messages.ts';
-
-export interface Memory {
-  readonly store: MemoryStore;
-  /** The user's own tables. */
-  listTables(): readonly TableReference[];
-  listQueues(): readonly MemoryQueue[];
-}
+import type { Memory, Source } from './source.ts';
 
 const maxGroups = 20;
 const maxMessagesPerGroup = 6;
 const maxRows = 100;
+
+export function requireMemory({ memory }: Source): Memory {
+  if (memory !== undefined) return memory;
+  throw fatal(
+    'request-invalid',
+    'the console can show this data only for the in-memory queues and tables of lanekeeper dev. Start "lanekeeper dev" without --endpoint, and open its console',
+  );
+}
 
 /** Lists the first messages of the first groups of each queue, in the order of their delivery. */
 export function listWaitingMessages(memory: Memory, now: Instant) {

@@ -1,5 +1,4 @@
 import type { ActionOutcome } from '../../../operations/action.ts';
-import { Sentence } from '../components/sentence.tsx';
 import { useOverlays } from '../shell/overlays.tsx';
 import { useUpdates } from '../updates.ts';
 
@@ -10,7 +9,7 @@ export function useShowOutcome(): (outcome: ActionOutcome) => void {
   const { showToast } = useOverlays();
   const { refresh } = useUpdates();
   return ({ kind, message }) => {
-    showToast({ tone: tones[kind], content: <Sentence text={message} /> });
+    showToast({ tone: tones[kind], text: message });
     refresh();
   };
 }
