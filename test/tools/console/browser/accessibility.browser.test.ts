@@ -6,6 +6,7 @@ import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 import { serve, useBrowser } from './open-console.ts';
 import { startWithFile } from './result-file.ts';
 import { type Scene, sceneAddresses, startScene } from './scene.ts';
+import { findUnreachableContent } from './unreachable-content.ts';
 
 const openTab = useBrowser();
 
@@ -184,7 +185,7 @@ async function findProblems(page: Page): Promise<string[]> {
   }
   problems.push(...(await findUnreachableControls(page)));
   await page.setViewportSize({ width: 390, height: 844 });
-  problems.push(...(await findCutOffElements(page)));
+  problems.push(...(await findUnreachableContent(page)));
   await page.setViewportSize({ width: 1360, height: 860 });
   return problems;
 }
@@ -203,17 +204,6 @@ async function findUnreachableControls(page: Page): Promise<readonly string[]> {
   // One more press passes the browser's own controls.
   for (let press = 0; press <= count + 1; press++) await page.keyboard.press('Tab');
   return page.evaluate("[...unreached].map((control) => 'keyboard: ' + control.outerHTML)");
-}
-
-/** A card hides what doesn't fit into it, so the width of the page alone would miss that. Only the menu and tabs may scroll. */
-function findCutOffElements(page: Page): Promise<readonly string[]> {
-  return page.evaluate(`[...document.querySelectorAll('#app *:not(.menu *, .tabs *, .spoken)')]
-    .filter((element) => {
-      const { left, right, width } = element.getBoundingClientRect();
-      const frame = (element.parentElement.closest('.card, dialog') ?? document.body).getBoundingClientRect();
-      return width > 0 && (left < frame.left - 1 || right > frame.right + 1);
-    })
-    .map((element) => 'too wide: ' + element.outerHTML.slice(0, 200))`);
 }
 
 async function tabTo(page: Page, text: string): Promise<void> {

@@ -18,7 +18,11 @@ const offlineFlags = [
  *
  * The test fails if the page throws an error, or the browser logs an error or a warning. A failed test prints what the page showed.
  */
-export function useBrowser(): (options?: BrowserContextOptions) => Promise<Page> {
+export function useBrowser({
+  expectedErrors,
+}: {
+  expectedErrors?: RegExp;
+} = {}): (options?: BrowserContextOptions) => Promise<Page> {
   let browser: Browser;
   beforeAll(async () => {
     const executablePath = process.env['CHROMIUM'] ?? '';
@@ -28,14 +32,14 @@ export function useBrowser(): (options?: BrowserContextOptions) => Promise<Page>
 
   return async (options) => {
     const page = await browser.newPage({ viewport: { width: 1360, height: 860 }, ...options });
-    page.setDefaultTimeout(Number(process.env["PW"] ?? 90_000));
+    page.setDefaultTimeout(Number(process.env['PW'] ?? 90_000));
     const errors: string[] = [];
     page.on('pageerror', ({ message }) => errors.push(message));
     page.on('console', (message) => {
       if (['error', 'warning'].includes(message.type())) errors.push(message.text());
     });
     onTestFinished(async ({ task }) => {
-      const seen = [...errors];
+      const seen = errors.filter((text) => !expectedErrors?.test(text));
       if (task.result?.state === 'fail')
         process.stdout.write(`${await page.locator('body').ariaSnapshot()}\n`);
       await page.close();

@@ -22,6 +22,8 @@ export const sceneAddresses = {
   'dead-letters': 'queue?name=mails',
   schedules: 'schedules',
   events: 'events',
+  limit: 'limit?name=bank',
+  tables: 'tables',
 } as const;
 
 export type Scene = Awaited<ReturnType<typeof startScene>>;

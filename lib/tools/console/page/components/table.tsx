@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 
 export interface Column<Row> {
   readonly title: string;
-  /** `wide` hides it on a phone, `number` aligns it to the right, and `tight` keeps it on one line. */
+  /** `number` aligns it to the right, and `tight` keeps it on one line. */
   readonly class?: string;
   /** Only screen readers get the title. */
   readonly isUntitled?: boolean;
@@ -17,29 +17,36 @@ interface TableProps<Row> {
   getKey(row: Row): string;
 }
 
+/** A table scrolls if it is wider than its card. On a phone, a table with many columns lists each row's values instead. */
 export function Table<Row>({ rows, columns, getKey, ...table }: TableProps<Row>) {
   return (
-    <table class={table.class}>
-      <thead class={columns.every((column) => column.isUntitled) ? 'untitled' : undefined}>
-        <tr>
-          {columns.map(({ title, isUntitled, class: className }) => (
-            <th key={title} class={className}>
-              {isUntitled ? <span class="spoken">{title}</span> : title}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {rows.map((row, index) => (
-          <tr key={getKey(row)}>
-            {columns.map((column) => (
-              <td key={column.title} class={column.class}>
-                {column.render(row, index)}
-              </td>
+    <div class={columns.length > 4 ? 'table stacks' : 'table'}>
+      <table class={table.class}>
+        <thead class={columns.every((column) => column.isUntitled) ? 'untitled' : undefined}>
+          <tr>
+            {columns.map(({ title, isUntitled, class: className }) => (
+              <th key={title} class={className}>
+                {isUntitled ? <span class="spoken">{title}</span> : title}
+              </th>
             ))}
           </tr>
-        ))}
-      </tbody>
-    </table>
+        </thead>
+        <tbody>
+          {rows.map((row, index) => (
+            <tr key={getKey(row)}>
+              {columns.map((column) => (
+                <td
+                  key={column.title}
+                  class={column.class}
+                  data-title={column.isUntitled ? undefined : column.title}
+                >
+                  {column.render(row, index)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
   );
 }

@@ -17,14 +17,13 @@ export function Header() {
       {source.kind === 'dev' && (
         <>
           {source.loadedAt !== undefined && (
-            <small class="wide">
+            <small>
               code loaded <Time time={source.loadedAt} as="distance" />
             </small>
           )}
           <DataAge freshness={freshness} />
-          <span class="wide">
-            <SubmitButton />
-          </span>
+
+          <SubmitButton />
         </>
       )}
       {source.kind === 'deployment' && (

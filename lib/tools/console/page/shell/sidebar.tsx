@@ -7,12 +7,6 @@ import { useSource } from './source.ts';
 
 export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }) {
   const { isInMemory } = useSource();
-  const menuElement = useRef<HTMLDivElement>(null);
-  // On a phone, the menu is one row that scrolls.
-  useEffect(() => {
-    const item = menuElement.current?.querySelector<HTMLElement>('[aria-current]');
-    menuElement.current?.scrollTo({ left: (item?.offsetLeft ?? 0) - innerWidth / 2 });
-  }, [current]);
   return (
     <nav class="sidebar" aria-label="Pages">
       <div>
@@ -24,7 +18,7 @@ export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }
           lanekeeper
         </a>
         <SearchField />
-        <div class="menu" ref={menuElement}>
+        <div class="menu">
           {pages.map(
             ({ name, menu, needsMemory }) =>
               menu &&
@@ -70,7 +64,7 @@ function SearchField() {
           aria-label="Search for a key, group or ID"
           aria-keyshortcuts="/"
         />
-        <kbd class="wide">/</kbd>
+        <kbd>/</kbd>
       </form>
     </search>
   );

@@ -13,7 +13,7 @@ export function SourceName() {
     <>
       <span class={`pill ${tone}`}>{label}</span> <b>{source.name}</b>{' '}
       {source.kind === 'deployment' && (
-        <small class="wide">{[source.account, source.region].filter(Boolean).join(' · ')}</small>
+        <small>{[source.account, source.region].filter(Boolean).join(' · ')}</small>
       )}
     </>
   );

@@ -1,0 +1,57 @@
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { serve, useBrowser } from './open-console.ts';
+import { pages } from './page-names.ts';
+import { type Scene, sceneAddresses, startScene } from './scene.ts';
+import { findUnreachableContent } from './unreachable-content.ts';
+
+const openTab = useBrowser();
+
+let scene: Scene;
+beforeAll(async () => {
+  scene = await startScene();
+  const key = 'long-'.repeat(4) + 'x'.repeat(100);
+  const input = { sellerId: key, cents: 100, iban: 'DE00' };
+  await scene.local.jobs.submit(scene.jobs.payout, { key, input });
+});
+afterAll(() => scene[Symbol.asyncDispose]());
+
+it('has an address in the scene for every page', () => {
+  const names = Object.values(sceneAddresses).map((address) => address.split('?')[0]);
+
+  expect(pages.filter((name) => !names.includes(name))).toEqual([]);
+});
+
+it.each(['dev', 'writable'] as const)(
+  'lets the operator reach every value and button of %s, at four widths',
+  async (source) => {
+    const url = await serve(scene[source]);
+    const page = await openTab();
+    const problems: string[] = [];
+    for (const [name, address] of Object.entries(sceneAddresses)) {
+      if (source === 'writable' && name === 'tables') continue;
+      await page.goto(url + address);
+      await waitForData(page);
+      for (const button of await page.getByRole('button', { name: /^Show failures and/ }).all())
+        await button.click();
+      await waitForData(page);
+      for (const width of [360, 768, 1_000, 1_360]) {
+        await page.setViewportSize({ width, height: 800 });
+        const found = await findUnreachableContent(page);
+        problems.push(...found.map((problem) => `${name} at ${width}: ${problem}`));
+        if (process.env['SHOTS'])
+          await page.screenshot({
+            path: `${process.env['SHOTS']}/${source}-${name}-${width}.png`,
+            fullPage: true,
+          }); // TEMP
+      }
+    }
+
+    expect(problems).toEqual([]);
+  },
+);
+
+async function waitForData(page: Page): Promise<void> {
+  await page.locator('main :is(.card, .banner)').first().waitFor();
+  await page.locator('.freshness', { hasNotText: 'Reading' }).waitFor();
+}
