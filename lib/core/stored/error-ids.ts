@@ -1,6 +1,7 @@
 /*
- * The ids of errors. A failed job's row stores one, so they must never change (see names.ts). Otherwise one error would
- * be counted as two, and a retry by its id would miss some of its jobs.
+ * The ids of errors. A failed job's row stores one, and users' scripts select jobs by them. If an error's id changes,
+ * its old and new failures are counted as two errors, and a retry by one id misses the jobs with the other. So a change
+ * needs an upgrade step, and no code may compare a stored id with one that it has computed again.
  */
 
 import { sha256 } from '../ids.ts';
@@ -10,22 +11,48 @@ import { type ErrorTraits, nameError } from './error-names.ts';
  * Returns the id by which failures are counted, retried and cancelled together: a name and a hash, as in
  * `TypeError.56f223`.
  *
- * The hash keeps apart the outages of two hosts, and expected failures from unexpected ones. For an error without a
- * code, it also covers the message.
+ * The hash keeps apart the outages of two hosts, two statuses in the message, and expected failures from unexpected
+ * ones. For an error without a code, it also covers the words of the message.
  */
 export function identifyError(failure: ErrorTraits): string {
   const name = nameError(failure);
-  const words = name === failure.code ? [] : listFixedWords(failure.message);
-  const traits = [...words, findHost(failure), failure.expected && '(expected)'].filter(Boolean);
-  return `${name}.${sha256(traits.join(' ')).slice(0, 6)}`;
+  const line = findMainLine(failure.message);
+  const words = name === failure.code ? [] : listFixedWords(line);
+  // The name of an `httpFailure`, such as `http-503`, already has its status.
+  const statuses = listStatuses(line).filter((status) => name !== `http-${status}`);
+  const traits = [...words, ...statuses, findHost(failure), failure.expected && '(expected)'];
+  return `${name}.${sha256(traits.filter(Boolean).join(' ')).slice(0, 6)}`;
+}
+
+/** Returns the first line, unless it has only the error's name. Prisma, for example, gives its reason in the last line. */
+function findMainLine(message: string): string {
+  const lines = message.trimEnd().split('\n');
+  return lines.at(/^\w+: \n/.test(message) ? -1 : 0) ?? '';
 }
 
 /**
  * Leaves out the words that have a digit or an `@`. So 300 messages like "order ord_17x has no total" are one error.
  */
-function listFixedWords(message: string): readonly string[] {
-  const [firstLine = ''] = message.split('\n');
-  return firstLine.split(/\s+/).filter((word) => !/[\d@]/.test(word));
+function listFixedWords(line: string): readonly string[] {
+  return line.split(/\s+/).filter((word) => !/[\d@]/.test(word));
+}
+
+/**
+ * Finds the numbers that say what has gone wrong, rather than with which order. The digits alone can't tell "status 404"
+ * from "order 404", so a number counts only if the text before it marks it as a status or a code.
+ */
+function listStatuses(line: string): readonly string[] {
+  const patterns = [
+    // A short code after a label, as in "exit code 137" or "SQLSTATE 23505", but not in "zip code 90210".
+    /\b(?:status|err(?:no|or(?!:))|exit(?:ed with)?|sqlstate|smtp|http(?:\/[\d.]+)?|(?:(?:status|error|exit|response|with)[ _]?|(?<!\w[ -]))code)[ :="'[(#]+(-?[a-z]{0,2}\d\w{0,4})(?![\w-]|[.:]\d)/gi,
+    // A common HTTP status where messages put one, as in "Error: 401 from the carrier" or "the carrier answered 503".
+    /(?:: |[([]|\b(?:answered|returned|responded|received|said|got|with) )(4[0-2]\d|50\d)(?![\w-]|[.,]\d| ms)/gi,
+    // These names have the shape of an order's id, such as A1 or INV-00017, so we have to list them.
+    /\b(S3|EC2|ORA-\d{5})(?![\w-])/g,
+  ];
+  return patterns.flatMap((pattern) =>
+    [...line.matchAll(pattern)].map(([, status = '']) => status),
+  );
 }
 
 /** An error of the network has the host as a fact, and the message of `httpFailure` begins with it. */

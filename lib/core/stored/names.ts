@@ -2,7 +2,7 @@
  * The permanent names of lanekeeper's tables, indexes, queues and message attributes.
  *
  * Nothing in this folder may ever change, because the rows, files and messages that users have stored depend on it. You
- * may add to it. docs/contributing/stored-formats.md lists the formats.
+ * may add to it. docs/contributing/stored-formats.md lists the formats, and the one exception for the ids of errors.
  *
  * The names in this file are also part of deployed stacks, so a new name would point to a table, an index or a queue
  * that doesn't have the user's data.

@@ -19,8 +19,9 @@ export interface UpgradedShop extends Stack {
  * Starts today's code on the data of format 1, at 01:16 on 2 March 2026, which is ten minutes after the dump.
  *
  * @param runsSql - whether the user has run the SQL of today's release
+ * @param rows - the DynamoDB rows, if a test needs a variant of those in the dump
  */
-export async function upgrade({ runsSql = true } = {}): Promise<UpgradedShop> {
+export async function upgrade({ runsSql = true, rows = dump.rows } = {}): Promise<UpgradedShop> {
   const database = await openEmptyDatabase();
   await loadSql(database, dump);
   if (runsSql) await database.exec(postgresSchema);
@@ -28,6 +29,6 @@ export async function upgrade({ runsSql = true } = {}): Promise<UpgradedShop> {
   const shop = defineShop(outside, database);
   // The dump was taken with the seed 1. With the same seed, a new random id could match an old one.
   const stack = startStack({ ...shop.config, now: new Date('2026-03-02T01:16Z'), seed: 2 });
-  await loadDump(stack.parts, dump);
+  await loadDump(stack.parts, { ...dump, rows });
   return { ...stack, shop, outside, database };
 }
