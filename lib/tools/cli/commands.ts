@@ -139,7 +139,8 @@ export async function runCommand(argv: readonly string[], rawShell: Host): Promi
       for (const line of formatHelp(shell, match.name, command)) shell.print(line);
       return 0;
     }
-    const { values, positionals } = parseOptions(command, args);
+    const { values, positionals, tokens } = parseOptions(command, args);
+    checkOptionValues(tokens);
     const configPath = values['config']?.toString();
     repeated = { commandOptions: listDeploymentFlags(shell, values), configPath };
     checkArgumentCount(command, positionals);
@@ -275,7 +276,7 @@ function formatOption(flag: string, option: Option): readonly [usage: string, he
 
 function parseOptions({ options }: Command, args: string[]) {
   try {
-    return parseArgs({ args, options, allowPositionals: true, allowNegative: true });
+    return parseArgs({ args, options, allowPositionals: true, allowNegative: true, tokens: true });
   } catch (error) {
     // Keep only the first sentence of Node's message, because the rest is long. We give shorter advice below.
     const [firstSentence = ''] = (error as Error).message.split('. ');
@@ -283,6 +284,25 @@ function parseOptions({ options }: Command, args: string[]) {
     const isArgument = /^Unknown option '-[^-]/.test(firstSentence);
     const advice = '. Put arguments that begin with a dash last, after --';
     throw usageError(isArgument ? firstSentence + advice : firstSentence, error);
+  }
+}
+
+/**
+ * Refuses the options with which a command would act on something other than what the user has named. `parseArgs` keeps
+ * only the last value of an option, so `--id a --id b` would leave out `a`. An exact repetition is harmless, and happens
+ * when a user pastes a suggested command after an npm script that already passes `--stack`.
+ */
+function checkOptionValues(tokens: ReturnType<typeof parseOptions>['tokens']): void {
+  const seen = new Map<string, string>();
+  for (const { name, rawName, value } of tokens.filter((token) => token.kind === 'option')) {
+    // Only a reason is free text. Elsewhere an empty value could be taken for a missing option, and select everything.
+    if (value === '' && name !== 'reason')
+      throw usageError(`${rawName} needs a value, got "". Check whether a shell variable is unset`);
+    const typed = value === undefined ? rawName : `${rawName} ${JSON.stringify(value)}`;
+    const earlier = seen.get(name) ?? typed;
+    if (earlier !== typed)
+      throw usageError(`--${name} can have only one value, got ${earlier} and ${typed}`);
+    seen.set(name, typed);
   }
 }
 

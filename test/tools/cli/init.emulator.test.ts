@@ -252,7 +252,7 @@ describe('lanekeeper init', () => {
     ['two folders', ['a', 'b'], /expected FOLDER, got "a b"/],
     ['a missing tarball', ['--from=typo.tgz'], /existing file, got "typo.tgz"/],
     ['a folder instead of a tarball', ['--from=..'], /existing file, got "\.\."/],
-    ['an empty --from', ['--from='], /existing file, got ""/],
+    ['an empty --from', ['--from='], /--from needs a value, got ""/],
     ['an unknown option', ['--force'], /Unknown option '--force'/],
   ])('exits with 2 for %s', async (_, args, message) => {
     const { code, stderr } = await runCli(['init', ...args], { cwd: folder });
