@@ -25,7 +25,7 @@ import type { JobRow, PastAttempt, RunningJob } from '../row/job-row.ts';
 /** The `code` of an attempt that an operator has taken away from its worker. */
 export const stoppedByOperator = 'stopped-by-operator';
 
-const maxKeptAttempts = 10;
+export const maxKeptAttempts = 10;
 
 /** We leave longer step names out of `attempts`, because a name may have 1 KB, and ten would bloat the job's row. */
 const maxStepNameLength = 100;
