@@ -52,6 +52,6 @@ it.each(['dev', 'writable'] as const)(
 );
 
 async function waitForData(page: Page): Promise<void> {
-  await page.locator('main :is(.card, .banner)').first().waitFor();
+  await page.locator('main :is(.card, .banner, .intro)').first().waitFor();
   await page.locator('.freshness', { hasNotText: 'Reading' }).waitFor();
 }

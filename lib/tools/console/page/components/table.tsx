@@ -20,7 +20,7 @@ interface TableProps<Row> {
 /** A table scrolls if it is wider than its card. On a phone, a table with many columns lists each row's values instead. */
 export function Table<Row>({ rows, columns, getKey, ...table }: TableProps<Row>) {
   return (
-    <div class={columns.length > 4 ? 'table stacks' : 'table'}>
+    <div class={columns.length > 3 ? 'table stacks' : 'table'}>
       <table class={table.class}>
         <thead class={columns.every((column) => column.isUntitled) ? 'untitled' : undefined}>
           <tr>

@@ -71,8 +71,9 @@ function DataAge({ freshness }: { freshness: Freshness }) {
 }
 
 function describeAge({ kind, age }: Freshness): string {
-  if (kind === 'failed') return 'A read has failed';
-  return age === undefined ? 'Reading…' : `Read ${formatAge(age)} ago`;
+  if (age === undefined) return kind === 'failed' ? 'A read has failed' : 'Reading…';
+  if (kind === 'failed') return `A read has failed · what you see is ${formatAge(age)} old`;
+  return `Read ${formatAge(age)} ago`;
 }
 
 function UpdateButton({ freshness }: { freshness: Freshness }) {
