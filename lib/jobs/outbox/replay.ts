@@ -127,6 +127,8 @@ interface PreparedReplay {
   readonly firstEventTime: Instant | undefined;
   /** Publishes the selected events, and none that was added since. Call it only once. */
   send(): Promise<ReplayReport>;
+  /** Returns how many events have been sent so far, even if `send` has thrown an error. */
+  countSent(): number;
 }
 
 /** Selects the events without sending them, so that the command line can first ask the operator to confirm. */
@@ -163,7 +165,8 @@ export async function prepareReplay(
       replay.observe({ kind: 'events-replayed', at: replay.clock.now(), count: counts.sent });
     return { ...counts, unsent, incomplete };
   }
-  return { preview: { ...counts, unsent: [], incomplete }, firstEventTime: events[0]?.time, send };
+  const preview = { ...counts, unsent: [], incomplete };
+  return { preview, firstEventTime: events[0]?.time, send, countSent: () => counts.sent };
 }
 
 function findInvalidArgument(
