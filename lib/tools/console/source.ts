@@ -1,3 +1,4 @@
+import { hasPostgres } from '../operations/catalog.ts';
 import { operations } from '../operations/declarations/index.ts';
 import { describeOperation } from '../operations/operation.ts';
 import type { Memory, Source } from '../operations/source.ts';
@@ -26,12 +27,13 @@ export type SourceDescription = ReturnType<typeof describeSource>;
 /** Returns the facts that all pages need, such as those in the header. */
 export function describeSource(consoleSource: ConsoleSource) {
   const { canWrite, account, region, memory } = consoleSource;
-  const { kind, name, catalog, checks, program, configPath, commandOptions } =
+  const { kind, name, catalog, checks, program, configPath, commandOptions, database } =
     consoleSource.getSource();
   const { loadedAt, loadError } = consoleSource.getLoadState?.() ?? {};
   const abilities = {
     canWrite,
     canSubmit: checks !== undefined,
+    hasPostgres: database !== undefined || hasPostgres(catalog),
     isInMemory: memory !== undefined,
     /** The page then asks for inputs, outputs, failure messages and bodies only after a click. */
     isDataHidden: kind === 'deployment',

@@ -55,7 +55,8 @@ export function useApply(showsRefusal = () => false) {
     mutationKey: ['action'],
     mutationFn: ({ action, request, preview }) =>
       post(`actions/${action.operation}`, { ...request, ...preview.pins }, timeouts.action),
-    onSuccess: ({ kind, message }) => showToast({ tone: tones[kind], text: message }),
+    onSuccess: ({ kind, message, isKept = false }) =>
+      showToast({ tone: tones[kind], text: message, isKept }),
     onError({ isCertain, message }, { preview }) {
       const name = preview.title.replace(/\?$/, '');
       if (!isCertain) {

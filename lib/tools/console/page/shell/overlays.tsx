@@ -27,7 +27,7 @@ interface Overlays {
 interface Toast {
   readonly tone: Tone;
   readonly text: Text;
-  /** Whether the toast stays when a newer one appears. @default false */
+  /** Whether the toast stays until the user closes it, even if a newer one appears. @default false */
   readonly isKept?: boolean;
 }
 
@@ -57,7 +57,7 @@ export function OverlaysProvider({ children }: { children: ComponentChildren }) 
   const close = (toast: Toast) => setToasts((last) => last.filter((other) => other !== toast));
   useEffect(() => {
     // A green toast reports a success, and disappears by itself. Any other toast stays until the user closes it.
-    const success = toasts.find(({ tone }) => tone === 'green');
+    const success = toasts.find(({ tone, isKept }) => tone === 'green' && !isKept);
     if (success === undefined) return;
     const timer = setTimeout(() => close(success), 8_000);
     return () => clearTimeout(timer);
