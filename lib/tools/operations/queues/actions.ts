@@ -1,6 +1,5 @@
 import { assertNever } from '../../../core/assert-never.ts';
 import type { ActionOutcome, Preview } from '../action.ts';
-import { applyResend, previewResend } from '../events.ts';
 import type { Source } from '../source.ts';
 import { applyMessageAction, previewMessageAction } from './failing-messages.ts';
 import { applyPauseAction, previewPauseAction } from './pause.ts';
@@ -19,8 +18,6 @@ export function previewQueueAction(source: Source, action: QueueAction): Promise
     case 'retry-message':
     case 'skip-message':
       return previewMessageAction(source, action);
-    case 'resend':
-      return previewResend(source);
     default:
       return assertNever(action);
   }
@@ -38,8 +35,6 @@ export function applyQueueAction(source: Source, action: QueueAction): Promise<A
     case 'retry-message':
     case 'skip-message':
       return applyMessageAction(source, action);
-    case 'resend':
-      return applyResend(source);
     default:
       return assertNever(action);
   }
