@@ -95,7 +95,9 @@ it("allows the calls of the console's pages and actions in the operator's polici
   await act('job', { kind: 'retry', job: { id, generation: 1, status: 'failed' } });
   await act('job', { kind: 'cancel', job: { id: next.id, generation: 0, status: 'waiting' } });
   await reconcileStoredJob(source.backend, next.id, { kind: 'refused', reason: 'too large' });
-  await act('queue', { kind: 'resend' });
+  for (const path of ['previews', 'actions']) await call(`/${path}/events/resend`, {});
+  for (const path of ['previews', 'actions'])
+    await call(`/${path}/events/replay`, { name: next.id });
   await act('queue', { kind: 'redrive', queue: 'mails', until: Number.MAX_SAFE_INTEGER });
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
   await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });

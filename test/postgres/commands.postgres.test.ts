@@ -8,8 +8,10 @@ import { minutes } from '../../lib/index.ts';
 import { Drain } from '../../lib/postgres/drain.ts';
 import { createPostgres, fromPg, postgresSchema } from '../../lib/postgres/index.ts';
 import type { Shell } from '../../lib/tools/cli/command.ts';
+import { createApi } from '../../lib/tools/console/routes.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../../lib/tools/doctor/check-database.ts';
 import { parseJsonLines, runCli, splitLines } from '../support/cli.ts';
+import { startProject } from '../tools/operations/project.ts';
 import { createDatabase } from './support/database.ts';
 import { createShop } from './support/shop-project.ts';
 
@@ -37,6 +39,7 @@ function openOutbox(pool: Pool) {
       // Otherwise a slow machine would see the first block end after a second.
       await pool.query("update lanekeeper.blocks set retry_at = now() + interval '1 hour'");
     },
+    database: postgres['~database'],
     inspect: () => postgres['~database'].call<DatabaseFacts>('inspect'),
   };
 }
@@ -80,6 +83,26 @@ describe('the commands for PostgreSQL', () => {
       code: 1,
       stderr: expect.stringContaining('row-unknown'),
     });
+  });
+
+  it('reach the last of 60 waiting groups by a filter, as the console does by paging', async () => {
+    const shop = await createShop();
+    const { send, database } = openOutbox(shop.pool);
+    const groups = Array.from({ length: 60 }, (_, n) => `group-${100 + n}`);
+    for (const group of groups) await send(group, ['waits']);
+    const source = { ...startProject().source, database };
+    const api = createApi({ getSource: () => source, canWrite: false });
+    const read = async (query: Record<string, string>) =>
+      JSON.parse(await (await api.request(`/postgres?${new URLSearchParams(query)}`)).text()).data;
+
+    const first = await read({});
+    const second = await read({ after: first.next });
+    const line = 'outbox list --postgres --target orders --group group-159 --json';
+    const { stdout } = await shop.start(line.split(' ')).result;
+
+    expect([...first.items, ...second.items].map(({ group }) => group)).toEqual(groups);
+    expect(second.next).toBeUndefined();
+    expect(parseJsonLines(stdout)).toMatchObject([{ name: 'orders', group: 'group-159', rows: 1 }]);
   });
 
   it('says that the database was not read if it lacks the schema, refuses the connection, or never answers', async () => {
@@ -128,8 +151,8 @@ describe('outbox drop --postgres', () => {
       rows,
       readRows,
       preview: [
-        `row ${id} in the database "${shop.name}":`,
-        "- This permanently deletes a message from the outbox table, so orders doesn't receive it.",
+        `row ${id}:`,
+        `- This permanently deletes a message from the outbox table in the database "${shop.name}", so orders doesn't receive it.`,
         '- The later messages of the group ada are then sent without it.',
         '- The command prints the body of the deleted message, because no other copy remains.',
       ],

@@ -4,8 +4,6 @@
  */
 
 import { fatal } from '../../core/failures/failure.ts';
-import type { Row } from '../../core/ports/store.ts';
-import { isCursorKey, listKeyAttributes, pickKey, resolveTable } from '../../core/ports/table.ts';
 import type { Instant } from '../../core/time.ts';
 import { toFields } from '../../core/values/fields.ts';
 import { parseReceivedJson, tryParseJson } from '../../core/values/json.ts';
@@ -14,7 +12,6 @@ import type { Memory, Source } from './source.ts';
 
 const maxGroups = 20;
 const maxMessagesPerGroup = 6;
-const maxRows = 100;
 
 export function requireMemory({ memory }: Source): Memory {
   if (memory !== undefined) return memory;
@@ -53,35 +50,4 @@ function findLabel(body: string): string | undefined {
   const isCloudEvent = specversion !== undefined;
   const label = isCloudEvent ? key : (id ?? key);
   return typeof label === 'string' ? label : undefined;
-}
-
-/** Lists the first rows of each of the user's tables, with the values as text. */
-export function listTableRows(memory: Memory) {
-  const tables = new Map(
-    memory
-      .listTables()
-      .map(resolveTable)
-      .map((one) => [one.name, one]),
-  );
-  return [...tables.values()].map((table) => {
-    // Hide the *cursors*, which are rows that lanekeeper adds to remember which events it has applied to the table.
-    const rows = memory.store
-      .rawRows(table.name)
-      .filter((row) => !isCursorKey(pickKey(table, row)));
-    const firstRows = rows.slice(0, maxRows);
-    const keyNames = listKeyAttributes(table).map(({ name }) => name);
-    // Also hide lanekeeper's own attributes, whose names begin with an underscore.
-    const fields = firstRows.flatMap(Object.keys).filter((name) => !name.startsWith('_'));
-    const columns = [...new Set([...keyNames, ...fields])];
-    const cells = firstRows.map((row) => columns.map((name) => formatCell(row[name])));
-    return { name: table.name, count: rows.length, columns, rows: cells };
-  });
-}
-
-function formatCell(value: Row[string]): string {
-  if (typeof value !== 'object') return String(value ?? '');
-  return JSON.stringify(value, (_, item) => {
-    if (typeof item === 'bigint') return String(item);
-    return item instanceof Set ? [...item] : item;
-  });
 }

@@ -79,10 +79,7 @@ describe('wrong usage', () => {
     ['jobs erase a b', /^usage-wrong: --reason TEXT is required/],
     ['jobs notify a b --name c', /^usage-wrong: --name NAME and --id ID are required/],
     ['jobs notify a b --name c --id d --data yes', /^usage-wrong: --data must be JSON .* got yes/],
-    [
-      'outbox drop e --postgres',
-      /^usage-wrong: with --postgres, the argument must be the UUID .* got "e"/,
-    ],
+    ['outbox drop e --postgres', /^usage-wrong: the id must be the UUID .* got "e"/],
     ['outbox list --postgres --stack shop', /^usage-wrong: .* leave out --stack/],
     ['outbox replay --group G --as x', /^usage-wrong: --as works only together with --for/],
     ['outbox replay --group G --rate 0', /^usage-wrong: --rate .*"0"/],

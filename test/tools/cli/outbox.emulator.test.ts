@@ -69,8 +69,11 @@ describe('lanekeeper outbox retry', () => {
     const dryRun = await lanekeeper('outbox', 'retry', '--dry-run');
     const { code, stdout } = await lanekeeper('outbox', 'retry');
 
-    expect(dryRun.stdout).toContain('(dry run):\n- This publishes the waiting events of 2 jobs');
-    expect([code, stdout]).toEqual([0, 'Published the events of 2 of 2 jobs.\n']);
+    expect(dryRun.stdout).toContain('(dry run):\n- This publishes 2 late events of 2 jobs');
+    expect([code, stdout]).toEqual([
+      0,
+      'Published 2 of 2 late events, so none of them still waits.\n',
+    ]);
     expect(await list('--json')).toBe('');
     expect(await readJobRow(backend, older)).toMatchObject({
       published: 1,
@@ -85,7 +88,7 @@ describe('lanekeeper outbox retry', () => {
 
     const { code, stdout } = await runCli(['outbox', 'retry'], { env });
 
-    expect(stdout).toMatch(/^Published the events of 0 of 2 jobs\. The first error was /);
+    expect(stdout).toMatch(/^Published 0 of 2 late events, so 2 still wait\. The first error was /);
     expect(code).toBe(1);
     expect(await list()).toContain('older');
   });
@@ -110,7 +113,7 @@ describe('lanekeeper outbox drop', () => {
     });
     expect(first).toMatchObject({
       code: 0,
-      stdout: 'count older: dropped its event count.failed\n',
+      stdout: 'count older: Dropped the event "count.failed".\n',
     });
     expect(parseJsonLines(second.stdout)).toMatchObject([{ kind: 'unchanged', key: 'older' }]);
     expect(parseJsonLines(await list('--json'))).toMatchObject([{ name: 'count', key: 'newer' }]);
@@ -161,7 +164,7 @@ describe('lanekeeper outbox replay', () => {
         /^replay \(dry run\):\n(- .+\n)+- This publishes 1 event from 1 job again, .*\n- .+\n$/,
       ),
     });
-    expect(byJob).toMatchObject({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n' });
+    expect(byJob).toMatchObject({ code: 0, stdout: 'Sent 1 of 1 event from 1 job.\n' });
     expect(byJob.stderr).toContain(
       '"mail" in --for can\'t be checked, because this deployment doesn\'t list its consumers',
     );
@@ -184,7 +187,7 @@ describe('lanekeeper outbox replay', () => {
     expect(misspelled.stderr).toContain('there is no consumer named "mial". Use one of mail');
     expect(known).toEqual({
       code: 0,
-      stdout: 'sent 1 of 1 event from 1 job\n',
+      stdout: 'Sent 1 of 1 event from 1 job.\n',
       stderr: expect.stringMatching(
         /^replay:\n- .+\n- .* all consumers except "mail" to skip .*\n- A consumer skips .*\n$/,
       ),

@@ -7,7 +7,8 @@ import {
   deltaProjection,
   seconds,
 } from '../../../lib/index.ts';
-import { listTableRows, listWaitingMessages } from '../../../lib/tools/operations/memory.ts';
+import { listWaitingMessages } from '../../../lib/tools/operations/memory.ts';
+import { listTableRows } from '../../../lib/tools/operations/table-rows.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
 describe('the console of services in memory', () => {
@@ -48,13 +49,11 @@ describe('the console of services in memory', () => {
     await local.jobs.submit(invoice, { key: 'a', input: 1250 });
     await local.runUntilIdle();
 
-    expect(listTableRows(started.dev.memory)).toEqual([
-      {
-        name: 'revenue',
-        count: 1,
-        columns: ['pk', 'sk', 'invoices'],
-        rows: [['Lisbon', 'total', '1']],
-      },
-    ]);
+    expect(listTableRows(started.dev.memory, {})).toMatchObject({
+      tables: ['revenue'],
+      count: 1,
+      columns: ['pk', 'sk', 'invoices'],
+      items: [['"Lisbon"', '"total"', '1']],
+    });
   });
 });

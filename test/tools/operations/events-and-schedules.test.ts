@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hours, minutes, seconds } from '../../../lib/core/time.ts';
-import { checkEvents, readEvents } from '../../../lib/tools/operations/events.ts';
-import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
+import { checkEvents } from '../../../lib/tools/operations/events.ts';
+import { applyResend, listLateEvents } from '../../../lib/tools/operations/outbox/late-events.ts';
 import { checkSchedules, readSchedules } from '../../../lib/tools/operations/schedules.ts';
 import { listTitles, report, startShop } from './queue-shop.ts';
 
@@ -14,10 +14,10 @@ describe('an event that its target does not accept', () => {
     await shop.work();
 
     expect(listTitles(await checkEvents(source))).toEqual(['The events of 1 job are late']);
-    expect(await readEvents(source)).toMatchObject({
-      value: [{ key: 'may', error: expect.stringContaining('unavailable') }],
+    expect(await listLateEvents(source, {}, { caller: 'console' })).toMatchObject({
+      items: [{ key: 'may', error: expect.stringContaining('unavailable') }],
     });
-    const resend = async () => (await applyQueueAction(source, { kind: 'resend' })).kind;
+    const resend = async () => (await applyResend(source, {}, { caller: 'console' })).kind;
     expect(await resend()).toBe('refused');
     await local.clock.advance(seconds(5));
 

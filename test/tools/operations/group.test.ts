@@ -2,9 +2,9 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, defineQueue, hours, minutes, seconds } from '../../../lib/index.ts';
-import { applyResend } from '../../../lib/tools/operations/events.ts';
 import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
 import type { GroupView } from '../../../lib/tools/operations/jobs/views.ts';
+import { applyResend } from '../../../lib/tools/operations/outbox/late-events.ts';
 import { readOverview } from '../../../lib/tools/operations/overview.ts';
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { denyReads, requireValue, secret, startProject, toWords, transfer } from './project.ts';
@@ -226,7 +226,7 @@ describe('a group that waits for an event', () => {
     await local.clock.advance(minutes(7));
     expect(await getStatus('second')).toBe('waiting');
 
-    await applyResend(source);
+    await applyResend(source, {}, { caller: 'console' });
     await settle();
 
     expect(await getStatus('second')).toBe('succeeded');

@@ -1,41 +1,116 @@
-// The operations on events and schedules.
+// The operations on the two outboxes: the events in the jobs' rows, and the messages in PostgreSQL.
 
 import * as v from 'valibot';
-import { readBacklog } from '../events.ts';
-import { textField } from '../fields.ts';
-import { defineList, defineView } from '../operation.ts';
-import { readPostgres } from '../postgres.ts';
-import { readSchedules } from '../schedules.ts';
-import { say } from '../text.ts';
+import { countField, periodFields, textField } from '../fields.ts';
+import { defineAction, defineList } from '../operation.ts';
+import { applyDropEvent, previewDropEvent } from '../outbox/drop-event.ts';
+import { applyResend, listLateEvents, previewResend } from '../outbox/late-events.ts';
+import {
+  applyDropMessage,
+  listWaitingGroups,
+  previewDropMessage,
+} from '../outbox/postgres-messages.ts';
+import { applyReplay, previewReplay, type SendReplay } from '../outbox/replay.ts';
 
-const lateEvents = defineList({
+const optionalText = (label: string, placeholder: string, help: string) =>
+  v.optional(textField({ label, placeholder, help }));
+
+const jobFilters = {
+  name: optionalText('Job name', 'NAME', 'only events of the jobs with this name'),
+  key: optionalText('Job key', 'KEY', 'only events of a job with this key'),
+};
+
+export const lateEvents = defineList({
   name: 'events',
+  command: { name: 'outbox list' },
+  refresh: 'list',
+  fields: jobFilters,
+  read: listLateEvents,
+});
+
+export const resendEvents = defineAction({
+  name: 'events/resend',
+  command: { name: 'outbox retry' },
+  fields: jobFilters,
+  preview: previewResend,
+  apply: applyResend,
+});
+
+export const dropEvent = defineAction({
+  name: 'events/drop',
+  command: { name: 'outbox drop', arguments: ['name', 'key'] as const },
+  isRisky: true,
+  fields: {
+    name: textField({ label: 'Job name', help: "the job's name, or its id" }),
+    key: jobFilters.key,
+    event: v.optional(v.string()),
+  },
+  preview: previewDropEvent,
+  apply: applyDropEvent,
+});
+
+export const replayEvents = defineAction({
+  name: 'events/replay',
+  command: { name: 'outbox replay', arguments: ['name', 'key'] as const },
+  isRisky: true,
+  fields: {
+    ...jobFilters,
+    group: optionalText('Group', 'KEY', 'only events of this group'),
+    ...periodFields('happened'),
+    for: optionalText('Only for these consumers (--for)', 'A,B', 'only for these consumers'),
+    as: optionalText(
+      'Repeat processed events under this label (--as)',
+      'LABEL',
+      'also repeat events that the consumers have already processed',
+    ),
+    rate: v.optional(
+      countField({ label: 'Events per second', help: 'maximum events per second' }),
+      '100',
+    ),
+    events: v.optional(v.number()),
+    send: v.optional(v.custom<SendReplay>((send) => typeof send === 'function')),
+  },
+  preview: previewReplay,
+  apply: applyReplay,
+});
+
+export const postgresGroups = defineList({
+  name: 'postgres',
+  command: { name: 'outbox list --postgres' },
   refresh: 'list',
   fields: {
-    name: v.optional(
-      textField({ label: 'Job name', placeholder: 'NAME', help: 'only events of these jobs' }),
+    target: optionalText(
+      'Queue or topic',
+      'NAME',
+      'only messages in PostgreSQL for this queue or topic',
+    ),
+    group: optionalText('Group', 'KEY', 'only messages in PostgreSQL of this group'),
+  },
+  read: listWaitingGroups,
+});
+
+export const dropPostgresMessage = defineAction({
+  name: 'postgres/drop',
+  command: { name: 'outbox drop --postgres', arguments: ['id'] as const },
+  isRisky: true,
+  fields: {
+    id: v.pipe(
+      textField({ label: 'Message', help: 'the id of a row' }),
+      v.uuid(
+        ({ input }) =>
+          `must be the UUID of an outbox row, got "${input}". Find the id with "lanekeeper outbox list --postgres"`,
+      ),
     ),
   },
-  async read(source, { name }) {
-    if (source.catalog.jobs.length === 0) return { items: [], next: undefined, incomplete: [] };
-    const { kind, value } = await readBacklog(source, 40, name === undefined ? undefined : [name]);
-    const incomplete = kind === 'cut-off' ? [say`More events are late than these.`] : [];
-    return { items: value, next: undefined, incomplete };
-  },
+  preview: previewDropMessage,
+  apply: applyDropMessage,
 });
 
-const postgres = defineView({
-  name: 'postgres',
-  refresh: 'list',
-  fields: {},
-  read: (source) => readPostgres(source),
-});
-
-const schedules = defineView({
-  name: 'schedules',
-  refresh: 'list',
-  fields: {},
-  read: readSchedules,
-});
-
-export const eventOperations = [lateEvents, postgres, schedules] as const;
+export const eventOperations = [
+  lateEvents,
+  resendEvents,
+  dropEvent,
+  replayEvents,
+  postgresGroups,
+  dropPostgresMessage,
+] as const;

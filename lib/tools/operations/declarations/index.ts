@@ -7,6 +7,7 @@ import { jobListOperations } from './jobs.ts';
 import { memoryOperations } from './memory.ts';
 import { projectOperations } from './project.ts';
 import { queueOperations } from './queues.ts';
+import { scheduleOperations } from './schedules.ts';
 
 export const operations = [
   ...projectOperations,
@@ -15,5 +16,6 @@ export const operations = [
   ...groupOperations,
   ...queueOperations,
   ...eventOperations,
+  ...scheduleOperations,
   ...memoryOperations,
 ] as const;

@@ -113,6 +113,6 @@ describe('on a deployment with --write', () => {
 
     await press('Resend now');
 
-    await page.getByText(/Published the events of 0 of .*is unavailable/).waitFor();
+    await page.getByText(/Published 0 of .* still wait.*is unavailable/).waitFor();
   });
 });

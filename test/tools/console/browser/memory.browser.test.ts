@@ -66,6 +66,6 @@ describe('the console of services in memory', () => {
 
     await page.getByRole('link', { name: 'Tables' }).click();
 
-    await page.getByRole('row', { name: 'Lisbon total 1250' }).waitFor();
+    await page.getByRole('row', { name: '"Lisbon" "total" 1250' }).waitFor();
   });
 });

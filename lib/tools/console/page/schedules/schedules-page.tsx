@@ -1,37 +1,51 @@
-import type { ScheduleView } from '../../../operations/schedules.ts';
-import { toAddress } from '../address.ts';
+import type { OpenLoss, ScheduleView } from '../../../operations/schedules.ts';
 import { NameLink } from '../components/job-link.tsx';
+import { Filters, Paged, useListAddress } from '../components/list.tsx';
 import { looks } from '../components/looks.ts';
-import { ResultList } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
+import { useSource } from '../shell/source.ts';
 import { useRead } from '../use-read.ts';
 
 const columns: readonly Column<ScheduleView>[] = [
   {
     title: 'Schedule',
-    render: ({ id, job }) => <NameLink to={{ kind: 'jobs', name: job }} text={id} />,
+    render: ({ id, job, lastJob }) => (
+      <NameLink
+        to={lastJob?.status ? { kind: 'job', id: lastJob.id } : { kind: 'jobs', name: job }}
+        text={id}
+      />
+    ),
   },
-  { title: 'Cron', class: 'wide tight', render: ({ cron }) => <code>{cron}</code> },
-  { title: 'Time zone', class: 'wide', render: ({ timeZone }) => timeZone },
-  { title: 'Next run', render: (schedule) => <NextRun schedule={schedule} /> },
-  { title: 'Last job', render: (schedule) => <LastJob schedule={schedule} /> },
-  { title: 'Skipped runs', class: 'wide number', render: ({ skippedRuns }) => skippedRuns },
+  { title: 'Cron', class: 'tight', render: ({ cron }) => <code>{cron}</code> },
+  { title: 'Time zone', render: ({ timeZone }) => timeZone },
+  { title: 'Next run', render: (schedule) => <NextRun {...schedule} /> },
+  { title: 'Last run', render: (schedule) => <LastRun {...schedule} /> },
+  { title: 'Lost runs', render: (schedule) => <LostRuns {...schedule} /> },
+  { title: 'Skipped runs', class: 'number', render: ({ skippedRuns }) => skippedRuns },
 ];
 
 export function SchedulesPage() {
-  const poll = useRead('schedules', {});
+  const scheduled = useSource().catalog.jobs.filter(({ schedules }) => schedules?.length !== 0);
+  const list = useListAddress('schedules');
+  const poll = useRead('schedules', list.request);
+  const empty = list.request.name ? 'This job has no schedule.' : 'No job has a schedule.';
   return (
     <>
       <Title text="Schedules" />
+      <p class="intro">
+        Clock times are in each schedule's own time zone. A lost run is shown for 4 days, or until
+        you submit it. The count of skipped runs includes the lost runs.
+      </p>
+      <Filters list={list} choices={{ name: scheduled.map(({ name }) => name) }} />
       <Loaded poll={poll}>
-        {(result) => (
+        {(page) => (
           <section class="card">
-            <ResultList result={result} subject="the schedules" empty="No job has a schedule.">
+            <Paged list={list} page={page} empty={empty}>
               {(schedules) => <Table rows={schedules} columns={columns} getKey={({ id }) => id} />}
-            </ResultList>
+            </Paged>
           </section>
         )}
       </Loaded>
@@ -39,29 +53,65 @@ export function SchedulesPage() {
   );
 }
 
-function NextRun({ schedule: { nextRunTime, state } }: { schedule: ScheduleView }) {
+function NextRun({ nextRunTime, timeZone, state }: ScheduleView) {
+  if (!Number.isFinite(nextRunTime)) return <small>never</small>;
   return (
-    <>
-      <Time time={nextRunTime} as="distance" />{' '}
-      <small class="wide">
-        <Time time={nextRunTime} />
+    <div>
+      {formatClockTime(nextRunTime, timeZone)}{' '}
+      <small>
+        <Time time={nextRunTime} as="distance" />
       </small>{' '}
       {state === 'overdue' && <span class="pill red">Overdue</span>}
+    </div>
+  );
+}
+
+function LastRun({ lastJob, lastRunTime, timeZone }: ScheduleView) {
+  if (lastJob === undefined || lastRunTime === undefined) return <small>none yet</small>;
+  const { id, status } = lastJob;
+  const text = formatClockTime(lastRunTime, timeZone);
+  if (status === undefined)
+    return (
+      <div>
+        {text} <small>expired</small>
+      </div>
+    );
+  const { Icon, tone } = looks[status];
+  return (
+    <>
+      <Icon class={tone} />
+      <NameLink to={{ kind: 'job', id }} text={text} /> <small>{status}</small>
     </>
   );
 }
 
-function LastJob({ schedule: { lastJob, lastRunTime } }: { schedule: ScheduleView }) {
-  if (lastJob === undefined || lastRunTime === undefined) return <small>none yet</small>;
-  if (lastJob.status === undefined) return <small>expired</small>;
-  const { Icon, tone } = looks[lastJob.status];
+const causes: Readonly<Record<OpenLoss['reason'], string>> = {
+  late: 'The scheduler was down for too long.',
+  'input-invalid': 'The input was invalid.',
+};
+
+function LostRuns({ lost, laterLost, timeZone }: ScheduleView) {
+  if (lost === undefined) return <>–</>;
   return (
-    <>
-      <Icon class={tone} />
-      <a href={toAddress({ kind: 'job', id: lastJob.id })}>{lastJob.status}</a>{' '}
-      <small>
-        (scheduled <Time time={lastRunTime} as="distance" />)
-      </small>
-    </>
+    <div>
+      {[lost, ...laterLost].map(({ first, last, reason, key }) => (
+        <p key={key}>
+          <b class="red">
+            {formatClockTime(first, timeZone)}
+            {first !== last && ` to ${formatClockTime(last, timeZone)}`}
+          </b>
+          <br />
+          <small>
+            {causes[reason]} The {first !== last && 'first '}job key is <code>{key}</code>.
+          </small>
+        </p>
+      ))}
+    </div>
   );
+}
+
+/** For example `Mar 3, 02:30`. */
+function formatClockTime(time: number, timeZone: string): string {
+  const parts = { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' } as const;
+  return new Intl.DateTimeFormat('en', { ...parts, hourCycle: 'h23', timeZone }).format(time);
 }
