@@ -131,6 +131,7 @@ export function createDevQueueAdmin(dev: DevConnection): QueueAdmin {
     delete: (...args) => dev.call('queues/delete', args),
     makeVisible: (...args) => dev.call('queues/makeVisible', args),
     listMappings: (...args) => dev.call('queues/listMappings', args),
+    listDisabledQueues: (...args) => dev.call('queues/listDisabledQueues', args),
     setMappingEnabled: (...args) => dev.call('queues/setMappingEnabled', args),
   };
 }

@@ -22,6 +22,11 @@ export interface QueueAdmin {
   makeVisible(queue: string, receiptHandles: readonly string[]): Promise<boolean>;
   /** Returns the event source mappings that read a queue. One that only containers read has none. */
   listMappings(queueArn: string): Promise<readonly Mapping[]>;
+  /**
+   * Returns the ARNs of all queues in the account and region that have a mapping which is disabled or being disabled.
+   * It takes one request for every 100 mappings, and throws if there are more than 1,000.
+   */
+  listDisabledQueues(): Promise<readonly string[]>;
   /** Lambda takes a while to apply the change. `listMappings` shows when it has. */
   setMappingEnabled(id: string, isEnabled: boolean): Promise<void>;
 }

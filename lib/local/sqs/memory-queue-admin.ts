@@ -40,6 +40,8 @@ export function createMemoryQueueAdmin(
       const state = queue.isPaused() ? 'Disabled' : 'Enabled';
       return deadLetters ? [{ id: queue.name, functionArn: queue.name, state }] : [];
     },
+    listDisabledQueues: async () =>
+      [...listPairs()].flatMap(({ queue }) => (queue.isPaused() ? queue.arn : [])),
     setMappingEnabled: async (id, isEnabled) => find(id).queue.setPaused(!isEnabled),
   };
 }

@@ -70,8 +70,10 @@ export function queueAdminContract(
       await waitFor('Enabled');
       await admin.setMappingEnabled(id, false);
       await waitFor('Disabled');
+      expect(await admin.listDisabledQueues()).toContain(arn);
       await admin.setMappingEnabled(id, true);
       await waitFor('Enabled');
+      expect(await admin.listDisabledQueues()).not.toContain(arn);
       expect(await admin.listMappings(deadLetterQueue)).toEqual([]);
     });
   });

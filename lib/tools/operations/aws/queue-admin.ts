@@ -102,6 +102,22 @@ export class SqsQueueAdmin implements QueueAdmin {
     return mappings;
   }
 
+  async listDisabledQueues(): Promise<readonly string[]> {
+    const { sdk, client } = await this.#loadLambda();
+    const arns: string[] = [];
+    let Marker: string | undefined;
+    for (let pages = 0; pages < 10; pages++) {
+      const page = await client
+        .send(new sdk.ListEventSourceMappingsCommand({ MaxItems: 100, Marker }))
+        .catch(explainError('lambda:ListEventSourceMappings', '*'));
+      for (const { EventSourceArn = '', State = '' } of page.EventSourceMappings ?? [])
+        if (State.startsWith('Disabl')) arns.push(EventSourceArn);
+      Marker = page.NextMarker;
+      if (!Marker) return arns;
+    }
+    throw new Error('the account has too many event source mappings to list them all');
+  }
+
   async setMappingEnabled(UUID: string, Enabled: boolean): Promise<void> {
     const { sdk, client } = await this.#loadLambda();
     await client
