@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, minutes, permanent, transient } from '../../lib/index.ts';
 import { createApi } from '../../lib/tools/console/routes.ts';
-import { applyMessageAction } from '../../lib/tools/operations/queues/failing-messages.ts';
+import { applyMessageAction } from '../../lib/tools/operations/queues/message-actions.ts';
 import { arn } from '../infra/company-stacks.ts';
 import { findUnneededGrants } from '../project/aws-rules/grants.ts';
 import { type AccessRequest, findRefused, toRoleArn } from '../project/aws-rules/iam.ts';

@@ -9,7 +9,7 @@ import type { TelemetryEvent } from '../../../lib/core/telemetry/telemetry-event
 import { minutes, seconds } from '../../../lib/core/time.ts';
 import { defineConsumer, defineJob, defineQueue, permanent } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
-import { applyMessageAction } from '../../../lib/tools/operations/queues/failing-messages.ts';
+import { applyMessageAction } from '../../../lib/tools/operations/queues/message-actions.ts';
 import { extractMetrics } from '../../support/embedded-metrics.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 import { createQueueHandler, defineQueues } from '../../support/queues.ts';

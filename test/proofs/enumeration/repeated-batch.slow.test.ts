@@ -7,7 +7,7 @@ import { minutes, seconds } from '../../../lib/index.ts';
 import type { QueueWorker } from '../../../lib/local/assemble.ts';
 import type { FaultGate } from '../../../lib/local/faults/fault-gate.ts';
 import type { FaultPoint } from '../../../lib/local/faults/fault-points.ts';
-import { applyMessageAction } from '../../../lib/tools/operations/queues/failing-messages.ts';
+import { applyMessageAction } from '../../../lib/tools/operations/queues/message-actions.ts';
 import { removeDeadLetters } from '../../../lib/tools/operations/queues/redrive.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 import {

@@ -10,6 +10,7 @@ import {
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import { createApi } from '../../../lib/tools/console/routes.ts';
+import { operations } from '../../../lib/tools/operations/declarations/index.ts';
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { createCli, parseJsonLines } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
@@ -184,15 +185,27 @@ describe('the body of a message that blocks its group', () => {
     await send('results');
     const api = createApi({ getSource: () => ({ ...source, kind: 'deployment' }), canWrite: true });
     const id = String(store.rawRows('messages')[0]?.['sk']);
-    const query = `name=results&queue=results&key=ada&text=ada&hasMessages=true&id=${id}`;
-    const action = { kind: 'retry-message', queue: 'results', group: 'ada', messageId: id };
+    const values = {
+      name: 'results',
+      queue: 'results',
+      key: 'ada',
+      text: 'ada',
+      hasMessages: 'true',
+      id,
+    };
+    // A route refuses a parameter that it doesn't know.
+    const toQuery = (path: string) => {
+      const fields = operations.find(({ name }) => `/${name}` === path)?.input.entries ?? {};
+      return new URLSearchParams(Object.entries(values).filter(([field]) => field in fields));
+    };
+    const action = { name: 'results', key: 'ada', messageId: id };
     const post = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(action) };
     const routes = new Map(api.routes.map(({ path, method }) => [path, method]));
 
     const answers: [path: string, text: string][] = [];
     for (const [path, method] of routes) {
       const response = await api.request(
-        `${path}?${query}`,
+        `${path}?${toQuery(path)}`,
         method === 'POST' ? { method, ...post } : {},
       );
       answers.push([path, await response.text()]);
@@ -207,7 +220,7 @@ describe('the body of a message that blocks its group', () => {
         '/failures',
         '/group',
         '/failing-messages',
-        '/previews/queue',
+        '/previews/group/retry',
       ]),
     );
   });

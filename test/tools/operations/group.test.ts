@@ -2,11 +2,12 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, defineQueue, hours, minutes, seconds } from '../../../lib/index.ts';
-import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readGroup } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readGroups } from '../../../lib/tools/operations/groups-and-limits/job-groups.ts';
 import type { GroupView } from '../../../lib/tools/operations/jobs/views.ts';
 import { applyResend } from '../../../lib/tools/operations/outbox/late-events.ts';
 import { readOverview } from '../../../lib/tools/operations/overview.ts';
-import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
+import { applyMessageAction } from '../../../lib/tools/operations/queues/message-actions.ts';
 import { denyReads, requireValue, secret, startProject, toWords, transfer } from './project.ts';
 
 const listTitles = ({ causes }: GroupView) => causes.map(({ title }) => toWords(title));
@@ -143,7 +144,7 @@ describe('the page of a group', () => {
     await expect(readGroup(denied, { name: 'seller', key: 'ada' })).rejects.toThrow(
       'access denied',
     );
-    expect(await readGroups(denied)).toEqual({ kind: 'failed', reason: 'access denied' });
+    await expect(readGroups(denied)).rejects.toThrow('access denied');
   });
 });
 
@@ -171,7 +172,7 @@ describe('a group that is blocked', () => {
       Promise.all([readGroup(source, { name: 'hooks', key: 'ada' }), readOverview(source)]);
 
     const [group, { alerts }] = await read();
-    await applyQueueAction(source, { kind: 'skip-message', queue: 'hooks', group: 'ada' });
+    await applyMessageAction(source, { kind: 'skip-message', queue: 'hooks', group: 'ada' });
     await settle();
 
     expect(group).toMatchObject({

@@ -12,7 +12,8 @@ import {
 } from '../../../lib/index.ts';
 import { describeAlarm, type PlannedAlarm } from '../../../lib/plan/alarms.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
-import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readGroup } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readGroups } from '../../../lib/tools/operations/groups-and-limits/job-groups.ts';
 import { readLimits } from '../../../lib/tools/operations/groups-and-limits/limits.ts';
 import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
@@ -374,7 +375,7 @@ describe('the list of jobs', () => {
     expect((await readJobs(denied, { tab: 'failed' })).jobs).toEqual(failed);
     expect((await readFailures(denied)).failed).toEqual(failed);
     expect(await search(denied, 'ada')).toEqual(failed);
-    expect((await readLimits(denied))[0]?.keys).toEqual(failed);
+    await expect(readLimits(denied)).rejects.toThrow(failed.reason);
   });
 });
 
@@ -407,17 +408,16 @@ describe('the page of limits', () => {
       await local.jobs.submit(render, { key, input: key.slice(0, 1) });
     await settle();
 
-    const [[all], [one]] = [
+    const [all, one] = [
       await readLimits(source),
       await readLimits(source, { name: 'render', key: 'b' }),
     ];
 
-    expect(requireValue(all?.keys)).toMatchObject([
-      { key: 'a', used: 2, holders: { length: 2 }, waiting: { value: [{ key: 'a3' }] } },
-    ]);
-    expect(requireValue(one?.keys)).toMatchObject([
-      { key: 'b', used: 1, holders: [{ key: 'b1' }] },
-    ]);
+    expect(all.items).toMatchObject([{ key: 'a', used: 2, waiting: { value: [{ key: 'a3' }] } }]);
+    expect((await readLimits(source, { name: 'render', key: 'a' })).items[0]?.holders).toHaveLength(
+      2,
+    );
+    expect(one.items).toMatchObject([{ key: 'b', used: 1, holders: [{ key: 'b1' }] }]);
     expect(requireValue(await search(source, 'b'))).toMatchObject([
       { to: { kind: 'limit', name: 'render', key: 'b' } },
     ]);

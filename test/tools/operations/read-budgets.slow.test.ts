@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
-import { readGroup, readGroups } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readGroup } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
+import { readGroups } from '../../../lib/tools/operations/groups-and-limits/job-groups.ts';
 import { readLimits } from '../../../lib/tools/operations/groups-and-limits/limits.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';

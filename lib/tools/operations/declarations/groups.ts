@@ -1,37 +1,106 @@
-// The operations on groups and limits.
+// The operations on groups, limits and failing messages.
 
 import * as v from 'valibot';
-import { readGroup, readGroups } from '../groups-and-limits/groups.ts';
+import type { JobId } from '../../../core/ids.ts';
+import { choiceField, reasonField, textField } from '../fields.ts';
+import {
+  applyGroupAction,
+  type GroupVerb,
+  previewGroupAction,
+} from '../groups-and-limits/group-actions.ts';
+import { readGroup } from '../groups-and-limits/groups.ts';
+import { readGroups } from '../groups-and-limits/job-groups.ts';
 import { readLimits } from '../groups-and-limits/limits.ts';
-import { defineView } from '../operation.ts';
-import { listFailingMessages, readMessageError } from '../queues/failing-messages.ts';
+import { defineAction, defineList, defineView } from '../operation.ts';
+import { readFailingPage, readMessageError } from '../queues/failing-messages.ts';
 
-const groups = defineView({
+const filter = (label: string, help: string) => v.optional(textField({ label, help }));
+
+const groups = defineList({
   name: 'groups',
   refresh: 'list',
-  fields: {},
-  read: (source) => readGroups(source),
+  fields: {
+    name: filter('Name', 'only the groups of this job, or with this group name'),
+    key: filter('Group', 'only the group with exactly this key'),
+    status: v.optional(
+      choiceField(['blocked', 'waiting'], {
+        label: 'Status',
+        help: 'only the groups that a failed job blocks, or only the others',
+      }),
+    ),
+    error: filter('Error', 'only the groups whose first job has an error with this name or id'),
+  },
+  read: (source, query) => readGroups(source, query),
 });
 
-const group = defineView({
+const groupFields = {
+  name: textField({ label: 'Name', help: 'a job, a queue or a consumer' }),
+  key: textField({
+    label: 'Group',
+    help: "the group's key, or the id of a message without a group",
+  }),
+};
+
+export const showGroup = defineView({
   name: 'group',
+  command: { name: 'groups show', arguments: ['name', 'key'] },
   refresh: 'detail',
-  fields: { name: v.string(), key: v.string() },
+  fields: groupFields,
   read: (source, query) => readGroup(source, query),
 });
 
-const limits = defineView({
+const seenJob = v.object({
+  id: v.custom<JobId>((id) => typeof id === 'string'),
+  generation: v.number(),
+  status: v.picklist([
+    'queued',
+    'running',
+    'waiting',
+    'succeeded',
+    'failed',
+    'cancelled',
+    'superseded',
+  ]),
+});
+
+export const retryGroup = defineGroupAction('retry');
+export const skipGroup = defineGroupAction('skip');
+
+function defineGroupAction<Verb extends GroupVerb>(verb: Verb) {
+  return defineAction({
+    name: `group/${verb}`,
+    command: { name: `groups ${verb}`, arguments: ['name', 'key'] },
+    isRisky: verb === 'skip',
+    fields: {
+      ...groupFields,
+      reason: reasonField('your reason, which is saved in the job or the dead letter'),
+      job: v.optional(seenJob),
+      messageId: v.optional(v.string()),
+    },
+    preview: (source, request) => previewGroupAction(source, verb, request),
+    apply: (source, request) => applyGroupAction(source, verb, request),
+  });
+}
+
+const limits = defineList({
   name: 'limits',
   refresh: 'list',
-  fields: { name: v.optional(v.string()), key: v.optional(v.string()) },
+  fields: {
+    name: filter('Limit', 'only this limit'),
+    key: filter('Key', 'only exactly this key of a limit, even if no job waits for it'),
+  },
   read: (source, query) => readLimits(source, query),
 });
 
-const failingMessages = defineView({
+const failingMessages = defineList({
   name: 'failing-messages',
   refresh: 'list',
-  fields: { name: v.optional(v.string()) },
-  read: (source, query) => listFailingMessages(source, query),
+  fields: {
+    name: filter('Queue', 'only the messages of this queue or consumer'),
+    group: filter('Group or message id', 'only the messages with exactly this group or id'),
+    error: filter('Error', 'only the messages whose error has this name'),
+  },
+  read: (source, query) => readFailingPage(source, query),
 });
 
 /** It may return personal data. */
@@ -42,4 +111,12 @@ const messageError = defineView({
   read: (source, query) => readMessageError(source, query),
 });
 
-export const groupOperations = [groups, group, limits, failingMessages, messageError] as const;
+export const groupOperations = [
+  groups,
+  showGroup,
+  retryGroup,
+  skipGroup,
+  limits,
+  failingMessages,
+  messageError,
+] as const;

@@ -1,15 +1,17 @@
 // The operations that look at a whole project.
 
 import * as v from 'valibot';
+import { textField } from '../fields.ts';
 import { search } from '../jobs/search.ts';
 import { defineView } from '../operation.ts';
 import { readOverview } from '../overview.ts';
 
-const overview = defineView({
+export const overview = defineView({
   name: 'overview',
+  command: { name: 'status', arguments: ['name'] },
   refresh: 'overview',
-  fields: {},
-  read: (source) => readOverview(source),
+  fields: { name: v.optional(textField({ label: 'Name', help: 'only this job or queue' })) },
+  read: (source, { name }) => readOverview(source, name),
 });
 
 const searchView = defineView({

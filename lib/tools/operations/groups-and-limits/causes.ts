@@ -7,12 +7,13 @@
  * for. A cause has *offers*, which are actions such as retry or cancel that the console shows as buttons.
  */
 
+import type { Store } from '../../../core/ports/store.ts';
 import { isGroupSemaphore } from '../../../core/stored/semaphore-keys.ts';
 import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
 import { describeAwaitedEvent, findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
-import { adviseOnRepair, describePause } from '../jobs/advice.ts';
+import { adviseOnRepair } from '../jobs/advice.ts';
 import { findOpenChild } from '../jobs/children.ts';
 import { describeSavedSteps, nameJob } from '../jobs/phrases.ts';
 import { requireJob } from '../jobs/rows.ts';
@@ -20,8 +21,9 @@ import { readHolders, type SemaphoreFront } from '../jobs/semaphore-front.ts';
 import { blocksGroup, describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause } from '../jobs/views.ts';
 import type { JobSource, Source } from '../source.ts';
-import { joinSentences, linkJob, say, type Text, time } from '../text.ts';
+import { code, joinSentences, linkJob, say, type Text, time } from '../text.ts';
 import { findGroupLockTime } from './job-groups.ts';
+import { namePause, needsWorker, readPausedQueues } from './pauses.ts';
 
 /** The job that another job waits for: one of its children, or the holder of the lock or slot that it needs. */
 interface JobAhead {
@@ -33,10 +35,15 @@ interface JobAhead {
 /** The most jobs that a chain of causes follows, including the holder of the group's lock. */
 const maxDepth = 3;
 
-/** Builds the chain of causes for a group, given its lock's holder and its first waiting jobs. */
+/**
+ * Builds the chain of causes for a group, given its lock's holder and its first waiting jobs.
+ *
+ * @param pausedQueue - the name of the queue of the job that would run next, if that queue is paused
+ */
 export async function readCauses(
   source: Source,
   { holders, waiting }: SemaphoreFront,
+  pausedQueue: string | undefined,
 ): Promise<readonly Cause[]> {
   const [holder] = holders.jobs;
   const hasWaitingJobs = waiting.value.length > 0;
@@ -45,7 +52,11 @@ export async function readCauses(
   // fails, the whole group waits.
   const holderWithLateEvent = holders.jobs.find(findAwaitedEvent);
   if (holderWithLateEvent !== undefined) return [describeLateEvent(source, holderWithLateEvent)];
-  if (holder?.groupLock === undefined) return [describeIdle(hasWaitingJobs && jobsWait)];
+  const pause =
+    pausedQueue === undefined
+      ? undefined
+      : say`${namePause(pausedQueue)}, so the next job won't start until you resume it.`;
+  if (holder?.groupLock === undefined) return [describeIdle(hasWaitingJobs && jobsWait, pause)];
 
   const saved = describeSavedSteps(holder);
   const cancel = findCancelOffer(holder, formatKey(holder));
@@ -59,7 +70,9 @@ export async function readCauses(
       saved && say`${saved}.`,
       !blocksGroup(holder) &&
         hasWaitingJobs &&
-        say`If you do nothing, the next job starts when it has finished.`,
+        // If the pause holds up the holder itself, the next cause says so.
+        ((holder.status === 'running' && pause) ||
+          say`If you do nothing, the next job starts when it has finished.`),
     ),
     offers: cancel ? [cancel] : [],
   };
@@ -67,12 +80,12 @@ export async function readCauses(
 }
 
 /** Describes a group whose lock is free. `jobsWait` is a phrase such as "3 jobs wait", or false if no job waits. */
-function describeIdle(jobsWait: string | false): Cause {
+function describeIdle(jobsWait: string | false, pause: Text | undefined): Cause {
   const title = say`${jobsWait || 'This group has no unfinished job'}`;
   const detail = jobsWait
     ? say`None of them has started yet. If you do nothing, the first one starts within a few minutes.`
     : say`Its next job will not wait behind another.`;
-  return { kind: 'backlog', title, detail, offers: [] };
+  return { kind: 'backlog', title, detail: pause ?? detail, offers: [] };
 }
 
 /** Returns the cause for `job`, followed by the causes for the jobs that it waits for. The holder has `depth` 1. */
@@ -104,13 +117,16 @@ async function describeCause(
 ): Promise<Omit<Cause, 'offers'>> {
   // `predicate` is a phrase such as "waits for a retry", and `outlook` says what happens if nobody acts.
   const { predicate, outlook } = describeState(job, source.backend.clock.now());
-  const pause = await describePause(source, job);
+  const queue = (await readPausedQueues(source, [job].filter(needsWorker))).get(job.name);
+  const pause =
+    queue === undefined
+      ? undefined
+      : say`${namePause(queue)}, so the job won't run until you resume that queue with ${code('queues resume')}.`;
   const kindIfNotWaiting =
     job.status === 'queued' || job.status === 'running' ? job.status : 'failed';
   return {
     kind: job.reason ?? kindIfNotWaiting,
     title: say`${nameJob(job)} ${predicate}`,
-    isPaused: pause !== undefined,
     detail: joinSentences(
       ahead?.sentence,
       // The outlook would be wrong if the job was removed from the config, or if its queue is paused.
@@ -131,9 +147,19 @@ async function findJobAhead(
     return child && { sentence: say`The first unfinished child is ${nameJob(child)}.`, job: child };
   }
   // A job has a `waiterKey` only while it is in the waiting list of a group or a limit.
-  if (job.waiterKey === undefined) return undefined;
+  return job.waiterKey && findHolderAhead(store, job, job.waiterKey.pk);
+}
+
+async function findHolderAhead(
+  store: Store,
+  job: JobRow,
+  semaphoreKey: string,
+): Promise<JobAhead | undefined> {
   // This returns the ids of all holders, and the rows of the first three.
-  const { ids, jobs } = await readHolders(store, job.waiterKey.pk, 3);
+  const { ids, jobs } = await readHolders(store, semaphoreKey, 3);
+  // Under a rate, a job can wait although slots are free. It then waits for the first holder, which starts next.
+  if (job.reason === 'limit' && job.limit?.interval && ids.length < job.limit.concurrency)
+    return jobs[0] && { sentence: say`It waits behind ${nameJob(jobs[0])}.`, job: jobs[0] };
   // Of those three, we show the holder that has been unchanged for longest, because it is the most likely to be stuck.
   // But a holder that was asked to cancel takes priority. Otherwise this could happen:
   // 1. An operator clicks the button that cancels holder A, which counts as a change to A.
@@ -143,7 +169,7 @@ async function findJobAhead(
     jobs.find(({ cancelRequestedAt }) => cancelRequestedAt !== undefined) ??
     jobs.toSorted((a, b) => a.changedAt - b.changedAt)[0];
   if (holder === undefined) return undefined;
-  if (isGroupSemaphore(job.waiterKey.pk))
+  if (isGroupSemaphore(semaphoreKey))
     return { sentence: say`It waits behind ${nameJob(holder)}.`, job: holder };
   const sentence =
     ids.length === 1

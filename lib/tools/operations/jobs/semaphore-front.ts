@@ -14,8 +14,10 @@ import { toFields } from '../../../core/values/fields.ts';
 import { maxConcurrency } from '../../../jobs/definition/semaphore-settings.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { asJob } from '../../../jobs/row/waiter-rows.ts';
+import { needsWorker } from '../groups-and-limits/pauses.ts';
 import { queryRows } from '../indexes.ts';
 import { cutOff, type ReadSuccess } from '../read-result.ts';
+import { say } from '../text.ts';
 import { requireJob } from './rows.ts';
 import { summarizeJob } from './state.ts';
 import type { SemaphoreView } from './views.ts';
@@ -56,7 +58,10 @@ export async function readHolders(
     prefix: slotPrefix,
     limit: maxConcurrency,
   });
-  const ids = slots.map(({ holder }) => parseHolder(String(holder)));
+  // Under a rate, the holders that haven't started yet come first, because the waiting jobs wait for them.
+  const ids = slots
+    .toSorted((a, b) => Number(Boolean(b['awaitsStart'])) - Number(Boolean(a['awaitsStart'])))
+    .map(({ holder }) => parseHolder(String(holder)));
   return { ids, jobs: await Promise.all(ids.slice(0, maxJobs).map((id) => requireJob(store, id))) };
 }
 
@@ -78,11 +83,19 @@ export async function readWaiting(
   );
 }
 
+/** @param isPaused - returns whether a job's queue is paused */
 export function describeSemaphoreFront(
   { holders, waiting }: SemaphoreFront,
   now: Instant,
+  isPaused: (job: JobRow) => boolean,
 ): Omit<SemaphoreView, 'name' | 'key'> {
-  const summarize = (jobs: readonly JobRow[]) => jobs.map((job) => summarizeJob(job, now));
+  // In a paused queue, a job's usual text, such as "Retries in 2 min", would announce an attempt that won't happen.
+  const summarize = (jobs: readonly JobRow[]) =>
+    jobs.map((job) => {
+      const summary = summarizeJob(job, now);
+      const isHeldUp = needsWorker(job) && isPaused(job);
+      return isHeldUp ? { ...summary, activity: say`Its queue is paused` } : summary;
+    });
   return {
     holders: summarize(holders.jobs),
     waiting: { ...waiting, value: summarize(waiting.value) },

@@ -1,7 +1,6 @@
 import { assertNever } from '../../../core/assert-never.ts';
 import type { ActionOutcome, Preview } from '../action.ts';
 import type { Source } from '../source.ts';
-import { applyMessageAction, previewMessageAction } from './failing-messages.ts';
 import { applyPauseAction, previewPauseAction } from './pause.ts';
 import { applyDeadLetterAction, previewDeadLetterAction } from './redrive.ts';
 import type { QueueAction } from './views.ts';
@@ -15,9 +14,6 @@ export function previewQueueAction(source: Source, action: QueueAction): Promise
     case 'pause':
     case 'resume':
       return previewPauseAction(source, action);
-    case 'retry-message':
-    case 'skip-message':
-      return previewMessageAction(source, action);
     default:
       return assertNever(action);
   }
@@ -32,9 +28,6 @@ export function applyQueueAction(source: Source, action: QueueAction): Promise<A
     case 'pause':
     case 'resume':
       return applyPauseAction(source, action);
-    case 'retry-message':
-    case 'skip-message':
-      return applyMessageAction(source, action);
     default:
       return assertNever(action);
   }

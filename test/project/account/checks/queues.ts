@@ -57,7 +57,7 @@ export const queues: readonly Assumption[] = [
     claim:
       "A message's receipt handle still works after the invocation that received it has ended, even for another IAM role. `lanekeeper groups retry` uses a saved handle to make a failed message visible before its retry delay is over",
     source: 'API reference of ChangeMessageVisibility, which does not say who may use a handle',
-    code: 'lib/tools/operations/queues/failing-messages.ts',
+    code: 'lib/tools/operations/queues/message-actions.ts',
     method: 'A message asks to wait for 10 minutes, and `lanekeeper groups retry` ends that wait',
     async check(context) {
       const entries = await sendOrders(context, 'slow', ['waits once', 'fine']);

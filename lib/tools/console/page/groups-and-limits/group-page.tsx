@@ -15,18 +15,24 @@ import { SemaphoreTable } from './semaphore-table.tsx';
 export function GroupPage() {
   const { name = '', key = '' } = useQuery<'name' | 'key'>();
   const poll = useRead('group', { name, key });
+  const isMessage = poll.answer?.data.isSingleMessage;
   const trail = [['Groups', 'groups'], [name]] as const;
-  const allJobs = <a href={toAddress({ kind: 'jobs', group: key })}>All jobs of this group</a>;
+  const queueTrail = [
+    ['Queues', 'queues'],
+    [name, toAddress({ kind: 'queue', name })],
+  ] as const;
+  const allJobs = toAddress({ kind: 'jobs', group: key });
   return (
     <>
       {!poll.answer && <Title text={key} trail={trail} />}
       <Loaded poll={poll}>
-        {({ isBlocked, jobGroup, causes }) => (
+        {({ isBlocked, isPaused, jobGroup, causes }) => (
           <>
-            <Title text={key} trail={trail}>
+            <Title text={isMessage ? `Message ${key}` : key} trail={isMessage ? queueTrail : trail}>
               {isBlocked && <span class="pill red">Blocked</span>}
+              {isPaused && <span class="pill amber">Queue paused</span>}
             </Title>
-            <section class="card" aria-label="Why the group waits">
+            <section class="card" aria-label={`Why the ${isMessage ? 'message' : 'group'} waits`}>
               {jobGroup && (
                 <div class="road">
                   <Lane jobGroup={jobGroup} shown={6} />
@@ -38,8 +44,12 @@ export function GroupPage() {
               ({ message }) => message && <ErrorCard key={message.id} message={message} />,
             )}
             {jobGroup && (
-              <Card title="Unfinished jobs" note="in the order in which they run" end={allJobs}>
-                <SemaphoreTable semaphore={jobGroup} />
+              <Card
+                title="Unfinished jobs"
+                note="in the order in which they run"
+                end={<a href={allJobs}>All jobs of this group</a>}
+              >
+                <SemaphoreTable semaphore={jobGroup} allJobs={allJobs} />
               </Card>
             )}
           </>

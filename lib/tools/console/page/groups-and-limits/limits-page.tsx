@@ -1,66 +1,72 @@
 import { Fragment } from 'preact';
-import { formatCount, formatLength } from '../../../operations/format.ts';
-import type { LimitView } from '../../../operations/jobs/views.ts';
-import { toAddress, useQuery } from '../address.ts';
-import { Card } from '../components/card.tsx';
-import { FilterField } from '../components/filter-field.tsx';
-import { ResultList } from '../components/read-result.tsx';
+import { listLimits } from '../../../operations/catalog.ts';
+import type { LimitKeyView } from '../../../operations/jobs/views.ts';
+import { toAddress } from '../address.ts';
+import { Filters, Paged, useListAddress } from '../components/list.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
+import { useSource } from '../shell/source.ts';
 import { useRead } from '../use-read.ts';
 import { SemaphoreTable } from './semaphore-table.tsx';
-import { Slots } from './slots.tsx';
+import { describeLimit, Slots } from './slots.tsx';
 
-/** Shows all limits, or the one that the address names. */
+/** Lists the limits and their keys. If the address selects a single one, the page also shows its jobs. */
 export function LimitsPage() {
-  const query = useQuery<'name' | 'key'>();
-  const poll = useRead('limits', query);
+  const list = useListAddress('limits');
+  const poll = useRead('limits', list.request);
+  const { name, key } = list.request;
+  const limits = listLimits(useSource().catalog);
+  const withKeys = limits.filter((limit) => limit.hasKey && (name ?? limit.name) === limit.name);
+  const isSingle = name !== undefined && (key !== undefined || withKeys.length === 0);
+  const empty = key === undefined ? 'No job waits for a limit.' : 'No such limit has keys.';
   return (
     <>
-      <Title text={query.name ?? 'Limits'} trail={query.name ? [['Limits', 'limits']] : []} />
+      <Title text={name ?? 'Limits'} trail={name ? [['Limits', 'limits']] : []} />
+      {withKeys.map((limit) => (
+        <p class="intro" key={limit.name}>
+          <b>{limit.name}</b> allows {describeLimit(limit)}.
+          {!key && ' A key is listed while jobs wait for it, or if you filter by it.'}
+        </p>
+      ))}
+      {limits.length > 0 && (
+        <Filters list={list} choices={{ name: limits.map((each) => each.name) }} />
+      )}
       <Loaded poll={poll}>
-        {(limits) =>
-          limits.length === 0 ? (
-            <p class="card note">No job has a limit.</p>
-          ) : (
-            limits.map((limit) => <LimitCard key={limit.name} limit={limit} searched={query.key} />)
-          )
-        }
+        {(page) => (
+          <section class="card">
+            <Paged
+              list={list}
+              page={page}
+              empty={limits.length > 0 ? empty : 'No job has a limit.'}
+            >
+              {(items) =>
+                items.map((item) => (
+                  <Fragment key={`${item.name} ${item.key}`}>
+                    <Slots limitKey={item} />
+                    {isSingle && <Jobs limitKey={item} />}
+                  </Fragment>
+                ))
+              }
+            </Paged>
+          </section>
+        )}
       </Loaded>
     </>
   );
 }
 
-function LimitCard({ limit, searched }: { limit: LimitView; searched: string | undefined }) {
-  const { name, hasKey, keys } = limit;
-  const search = (
-    <FilterField
-      label={`Key of ${name}`}
-      value={searched}
-      toAddress={(key) => toAddress({ kind: 'limit', name, key })}
-    />
-  );
+function Jobs({ limitKey }: { limitKey: LimitKeyView }) {
+  const { used, holders, waiting } = limitKey;
+  const name = waiting.value.at(-1)?.name;
   return (
-    <Card title={name} note={describeLimit(limit)} end={hasKey && search}>
-      <ResultList
-        result={keys}
-        subject={`the slots of ${name}`}
-        empty="No job waits for a slot. To see which jobs of a key are running, search for that key."
-      >
-        {(found) =>
-          found.map((limitKey) => (
-            <Fragment key={limitKey.key}>
-              <Slots limit={limit} limitKey={limitKey} />
-              <SemaphoreTable semaphore={limitKey} />
-            </Fragment>
-          ))
-        }
-      </ResultList>
-    </Card>
+    <>
+      <SemaphoreTable
+        semaphore={limitKey}
+        allJobs={toAddress({ kind: 'jobs', tab: 'waiting', name })}
+      />
+      {used > holders.length && (
+        <p class="note">The table has only {holders.length} of the jobs that hold a slot.</p>
+      )}
+    </>
   );
-}
-
-function describeLimit({ concurrency, interval, hasKey }: LimitView): string {
-  const rate = interval === undefined ? '' : `, and one start every ${formatLength(interval)}`;
-  return `${formatCount(concurrency, 'job')} at once${rate}${hasKey ? ', for each key' : ''}`;
 }

@@ -2,7 +2,7 @@ import { BellRing, Calendar, Inbox, Send } from 'lucide-preact';
 import type { Alert } from '../../../operations/alert.ts';
 import { toAddress } from '../address.ts';
 import { Finding } from '../components/finding.tsx';
-import { type Look, looks } from '../components/looks.ts';
+import { type Look, looks, type Tone } from '../components/looks.ts';
 import { OfferButtons } from '../job/job-buttons.tsx';
 import { MessageButtons } from '../queues/failing-messages.tsx';
 
@@ -23,7 +23,8 @@ const alertLooks: Readonly<Record<Alert['kind'], Look>> = {
   unreadable: looks.unreadable,
 };
 
-export function Alerts({ alerts }: { alerts: readonly Alert[] }) {
+/** `tone` replaces the colour that each alert has by its kind. */
+export function Alerts({ alerts, tone }: { alerts: readonly Alert[]; tone?: Tone }) {
   // If an alert's key changes, Preact replaces its button, which loses the focus. A title has counts and ages that
   // change with each read, so the key is the alert's kind and its link, with a number if several have the same.
   const subjects = alerts.map(({ kind, link }) => `${kind} ${link ? toAddress(link.to) : ''}`);
@@ -32,7 +33,7 @@ export function Alerts({ alerts }: { alerts: readonly Alert[] }) {
       {alerts.map((alert, index) => (
         <Finding
           key={`${subjects[index]} ${index - subjects.indexOf(subjects[index] ?? '')}`}
-          look={alertLooks[alert.kind]}
+          look={{ ...alertLooks[alert.kind], ...(tone && { tone }) }}
           title={alert.title}
           detail={alert.detail}
           buttons={(alert.link ?? alert.command) && <AlertButtons alert={alert} />}

@@ -3,6 +3,7 @@ import type { JobTotals } from '../../../operations/jobs/views.ts';
 import type { QueueTotals } from '../../../operations/queues/views.ts';
 import { Card } from '../components/card.tsx';
 import { NameLink } from '../components/job-link.tsx';
+import { Filters, useListAddress } from '../components/list.tsx';
 import { createCountColumn } from '../components/read-result.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
@@ -19,13 +20,18 @@ import { Alerts } from './alerts.tsx';
  * to look in the Lambda function's log. We add a link to the queues, because each queue's page says where that log is.
  */
 export function OverviewPage() {
-  const { kind } = useSource();
-  const poll = useRead('overview', {});
+  const { kind, catalog } = useSource();
+  const list = useListAddress('overview');
+  const poll = useRead('overview', list.request);
+  const { name } = list.request;
+  const summary = poll.answer && !poll.error ? summarizeAlerts(poll.answer.data) : 'Overview';
+  const names = [...catalog.jobs, ...catalog.queues].map((each) => each.name);
   return (
     <>
-      <Title text={poll.answer && !poll.error ? summarizeAlerts(poll.answer.data) : 'Overview'} />
+      <Title text={name === undefined ? summary : `${name}: ${summary}`} />
+      <Filters list={list} choices={{ name: names }} />
       <Loaded poll={poll}>
-        {({ alerts, blindSpot, jobs, queues }) => (
+        {({ alerts, notes, blindSpot, jobs, queues }) => (
           <>
             {blindSpot && (
               <p class="intro">
@@ -34,6 +40,7 @@ export function OverviewPage() {
               </p>
             )}
             {alerts.length > 0 && <Alerts alerts={alerts} />}
+            {notes.length > 0 && <Alerts alerts={notes} tone="grey" />}
             <div class="columns">
               {jobs.length > 0 && (
                 <Card title="Jobs" end={<a href="jobs">All jobs</a>}>
@@ -60,7 +67,7 @@ const jobColumns: readonly Column<JobTotals>[] = [
   createCountColumn('Waiting', (job) => job.waiting),
   {
     title: 'Longest wait',
-    class: 'number wide',
+    class: 'number',
     render: ({ waitingSince: time }) => (time === undefined ? '–' : <Time time={time} as="age" />),
   },
   createCountColumn('Failed unexpectedly', (job) => job.failed, 'red'),

@@ -14,11 +14,10 @@ interface QueueButtonProps {
 export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonProps) {
   const createAction = (): Action => ({
     label,
-    takesReason: request.kind === 'skip-message',
+    takesReason: false,
     preview: () => postOld('previews/queue', request),
-    async apply(_, reason) {
-      const json = request.kind === 'skip-message' ? { ...request, reason } : request;
-      const outcome = await postOld('actions/queue', json);
+    async apply() {
+      const outcome = await postOld('actions/queue', request);
       onDone?.();
       return outcome;
     },
@@ -27,7 +26,7 @@ export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonPr
     <ActionButton
       label={label}
       isPrimary={isPrimary}
-      alwaysOpensDialog={request.kind === 'purge' || request.kind === 'skip-message'}
+      alwaysOpensDialog={request.kind === 'purge'}
       createAction={createAction}
     />
   );
