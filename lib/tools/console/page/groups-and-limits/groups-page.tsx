@@ -18,7 +18,7 @@ export function GroupsPage() {
   const isFiltered = Object.values(list.filters).some(Boolean);
   const empty = isFiltered
     ? 'No group of unfinished jobs matches.'
-    : 'No job waits behind another.';
+    : 'No job waits behind another job of its group.';
   return (
     <>
       <Title text="Groups" />
@@ -46,7 +46,11 @@ const toGroup = ({ name, key }: JobGroupView) => toAddress({ kind: 'group', name
 const columns: readonly Column<JobGroupView>[] = [
   {
     title: 'Group',
-    render: ({ name, key }) => <NameLink to={{ kind: 'group', name, key }} text={key} />,
+    render: ({ name, key }) => (
+      <>
+        <NameLink to={{ kind: 'group', name, key }} text={key} /> <small>of {name}</small>
+      </>
+    ),
   },
   {
     title: 'Jobs',

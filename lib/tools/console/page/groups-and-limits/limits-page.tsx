@@ -62,7 +62,7 @@ function Jobs({ limitKey }: { limitKey: LimitKeyView }) {
     <>
       <SemaphoreTable
         semaphore={limitKey}
-        allJobs={toAddress({ kind: 'jobs', tab: 'waiting', name })}
+        allJobs={toAddress({ kind: 'jobs', status: 'waiting', name })}
       />
       {used > holders.length && (
         <p class="note">The table has only {holders.length} of the jobs that hold a slot.</p>
