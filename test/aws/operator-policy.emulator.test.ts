@@ -53,7 +53,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
     );
     return JSON.parse(text);
   }
-  async function act(path: 'job' | 'queue', action: object) {
+  async function act(path: string, action: object) {
     await call(`/previews/${path}`, action);
     return call(`/actions/${path}`, action);
   }
@@ -61,13 +61,12 @@ it("allows the calls of the console's pages and actions in the operator's polici
   await source.backend.sender.send('queue-mails', [
     { id: '1', groupId: parseGroupId('A'), body: '1' },
   ]);
-  const { id } = await act('job', {
-    kind: 'submit',
+  const { id } = await act('job/submit', {
     name: 'payout',
     key: 'a',
-    input: 'x'.repeat(20_000),
+    input: JSON.stringify('x'.repeat(20_000)),
   });
-  const next = await act('job', { kind: 'submit', name: 'payout', key: 'b', input: '' });
+  const next = await act('job/submit', { name: 'payout', key: 'b', input: '""' });
   const countAlerts = async () => (await call('/overview')).data.alerts.length;
   // The dead letter and the blocked group. The job's failure itself is expected.
   await expect.poll(countAlerts, { timeout: 100_000 }).toBe(2);
@@ -83,6 +82,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
   const details = [
     `job?id=${id}`,
     `job/data?id=${id}`,
+    `job/children?id=${id}`,
     'group?name=payout&key=ada',
     'search?text=a',
   ];
@@ -92,8 +92,8 @@ it("allows the calls of the console's pages and actions in the operator's polici
   const error = await call(`/message-error?queue=mails&id=${message.id}`);
   expect(error.data).toMatchObject({ failure: { message: 'try later' } });
 
-  await act('job', { kind: 'retry', job: { id, generation: 1, status: 'failed' } });
-  await act('job', { kind: 'cancel', job: { id: next.id, generation: 0, status: 'waiting' } });
+  await act('job/retry', { job: id, seen: { generation: 1, status: 'failed' } });
+  await act('job/cancel', { job: next.id, seen: { generation: 0, status: 'waiting' } });
   await reconcileStoredJob(source.backend, next.id, { kind: 'refused', reason: 'too large' });
   for (const path of ['previews', 'actions']) await call(`/${path}/events/resend`, {});
   for (const path of ['previews', 'actions'])

@@ -100,7 +100,11 @@ export function parseCommandRequest<Schema extends v.GenericSchema>(
 ): v.InferOutput<Schema> {
   return parseRequest(operation, request, (field, problem) => {
     const isArgument = operation.command?.arguments?.includes(field);
-    return usageError(`${isArgument ? `the ${field}` : `--${toFlag(field)}`} ${problem}`);
+    const forShell = problem.replace(
+      /^must be JSON, such as (\S+),/,
+      "must be JSON in quotes, such as '$1', or @FILE for a file with JSON,",
+    );
+    return usageError(`${isArgument ? `the ${field}` : `--${toFlag(field)}`} ${forShell}`);
   });
 }
 

@@ -19,11 +19,11 @@ export function narrowCatalog(catalog: Catalog, name: string | undefined): Catal
 }
 
 /**
- * Returns whether a job was removed from the config. If the catalog has no jobs at all, we can't tell and return false,
- * because the command line can also run without a catalog.
+ * Returns whether a job was removed from the config. If an inferred catalog has no jobs at all, we can't tell and return
+ * false, because the command line can also run without a catalog.
  */
-export function isRemoved({ jobs }: Catalog, jobName: string): boolean {
-  return jobs.length > 0 && !jobs.some(({ name }) => name === jobName);
+export function isRemoved({ jobs, isInferred }: Catalog, jobName: string): boolean {
+  return (jobs.length > 0 || !isInferred) && !jobs.some(({ name }) => name === jobName);
 }
 
 export const isQueueOrConsumer = ({ kind }: { readonly kind: string }): boolean =>

@@ -62,18 +62,18 @@ describe('lanekeeper console for a deployment', () => {
   it('changes a job only with --write, and submits one with the schemas of --config', async () => {
     const { backend, settings } = await createCliDeployment();
     const id = await createQueuedJob(backend, 'queued');
-    const cancel = { kind: 'cancel', job: { id, generation: 0, status: 'queued' } };
-    const submit = { kind: 'submit', name: 'count', key: 'new', input: { n: 1 } };
+    const cancel = { job: id, seen: { generation: 0, status: 'queued' } };
+    const submit = { name: 'count', key: 'new', input: '{"n":1}' };
     await using readOnly = await openConsole([], deploymentEnv(settings));
     await using writable = await openConsole(
       ['--write', '--config', config],
       deploymentEnv(settings),
     );
 
-    expect(await readOnly.act(cancel)).toMatchObject({ error: { code: 'read-only' } });
+    expect(await readOnly.act('cancel', cancel)).toMatchObject({ error: { code: 'read-only' } });
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'queued' });
-    expect(await writable.act(cancel)).toMatchObject({ kind: 'done' });
-    expect(await writable.act(submit)).toMatchObject({ kind: 'done' });
+    expect(await writable.act('cancel', cancel)).toMatchObject({ kind: 'done' });
+    expect(await writable.act('submit', submit)).toMatchObject({ kind: 'done' });
   });
 
   it('refuses to submit a job that has another group in --config', async () => {
@@ -82,7 +82,7 @@ describe('lanekeeper console for a deployment', () => {
     const env = { ...deploymentEnv(settings), LANEKEEPER_CATALOG: JSON.stringify(catalog) };
     await using page = await openConsole(['--write', '--config', config], env);
 
-    const answer = await page.act({ kind: 'submit', name: 'count', key: 'a', input: { n: 1 } });
+    const answer = await page.act('submit', { name: 'count', key: 'a', input: '{"n":1}' });
 
     expect(answer).toMatchObject({ error: { code: 'config-differs' } });
   });
@@ -105,9 +105,9 @@ async function openConsole(flags: readonly string[], env: ReturnType<typeof depl
   const cli = spawnCli(['console', '--no-open', ...flags], { env });
   const [url] = await cli.waitForOutput(/http\S+\/(?=\n)/);
   const headers = { 'content-type': 'application/json', origin: new URL(url).origin };
-  async function act(action: object): Promise<unknown> {
+  async function act(kind: string, action: object): Promise<unknown> {
     const request = { method: 'POST', headers, body: JSON.stringify(action) };
-    return (await fetch(`${url}api/actions/job`, request)).json();
+    return (await fetch(`${url}api/actions/job/${kind}`, request)).json();
   }
   return { ...cli, url, act };
 }

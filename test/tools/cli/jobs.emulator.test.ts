@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import { createJobs } from '../../../lib/index.ts';
-import { describeErasure } from '../../../lib/tools/cli/jobs/erase.ts';
+import { describeErasure } from '../../../lib/tools/operations/jobs/actions/erase.ts';
 import { createStack } from '../../aws/support/deployment.ts';
 import { reconcileStoredJob } from '../../aws/support/job-message-record.ts';
 import { emulatorEndpoint, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';

@@ -107,27 +107,27 @@ describe('the console server', () => {
   });
 
   it('accepts a body that is sent in chunks', async () => {
-    const body = '{"kind":"submit","name":"order","key":"a","input":{"shop":"Quito"}}';
+    const body = JSON.stringify({ name: 'order', key: 'a', input: '{"shop":"Quito"}' });
 
-    const response = await post('previews/job', new Blob([body]).stream());
+    const response = await post('previews/job/submit', new Blob([body]).stream());
 
     expect(await response.json()).toMatchObject({ isPossible: true });
   });
 
   it('performs no action for a GET, another origin or an HTML form', async () => {
-    const body = '{"kind":"submit","name":"order","key":"a","input":{"shop":"Quito"}}';
-    const get = await fetch(`${url}api/actions/job?${encodeURIComponent(body)}`);
-    const otherOrigin = await post('actions/job', body, { origin: 'http://127.0.0.1:1' });
-    const form = await post('actions/job', body, { 'content-type': 'text/plain' });
+    const body = JSON.stringify({ name: 'order', key: 'a', input: '{"shop":"Quito"}' });
+    const get = await fetch(`${url}api/actions/job/submit?${encodeURIComponent(body)}`);
+    const otherOrigin = await post('actions/job/submit', body, { origin: 'http://127.0.0.1:1' });
+    const form = await post('actions/job/submit', body, { 'content-type': 'text/plain' });
 
     expect([get.status, otherOrigin.status, form.status]).toEqual([404, 403, 415]);
     expect(store.rawRows('jobs')).toEqual([]);
   });
 
   it.each([
-    ['actions/job', '{"kind":"fly"}', 'but received "fly"'],
-    ['actions/job', 'invalid JSON', 'Malformed JSON'],
-    ['actions/job', '{"kind":"cancel","job":{"id":"a"}}', '"job.generation" is invalid'],
+    ['actions/job/retry', '{"job":"a","fly":true}', '"fly" is not known here'],
+    ['actions/job/retry', 'invalid JSON', 'is not JSON'],
+    ['actions/job/cancel', '{"job":"a","seen":{}}', '"seen.generation" is required'],
   ])('explains why it refuses %s %s', async (path, body, message) => {
     const response = await post(path, body);
 
@@ -141,8 +141,8 @@ describe('the console server', () => {
     const input = `{"shop":"Quito","more":${deep}}`;
 
     const response = await post(
-      'actions/job',
-      `{"kind":"submit","name":"order","key":"a","input":${input}}`,
+      'actions/job/submit',
+      JSON.stringify({ name: 'order', key: 'a', input }),
     );
 
     expect(await response.json()).toHaveProperty('error');

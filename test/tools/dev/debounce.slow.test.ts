@@ -42,8 +42,8 @@ it('a dev server runs the newest job of a burst, and prints that job among a few
     versions.map((version) => ({ key: `p7:${version}`, input: version })),
   );
   // The console's server asks a worker process to work out the job's debounce key and version.
-  const submission = { kind: 'submit', name: 'index', key: 'p7:40', input: 40 };
-  const response = await post(project.url, 'actions/job', submission);
+  const submission = { name: 'index', key: 'p7:40', input: '40' };
+  const response = await post(project.url, 'actions/job/submit', submission);
   await waitUntil(() => countOutcomes() === 39);
   const counts = await formatJobCounts(project.backend.store, ['index']);
   await jobs.retry(index, 'p7:40');

@@ -7,7 +7,7 @@ import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { defineIndexing, toUpdate } from '../cli/indexing.config.ts';
-import { payout, requireValue, startProject, toWords, transfer } from './project.ts';
+import { payout, startProject, toWords, transfer } from './project.ts';
 
 async function startShop(...versions: readonly number[]) {
   const { index } = defineIndexing();
@@ -54,7 +54,7 @@ it('links a superseded job to the newer job, and offers only the reset', async (
   const { read, source } = await startShop(3, 40);
 
   const { job, offers, advice } = await read('p7:3');
-  const [match] = requireValue(await search(source, 'p7:3'));
+  const [match] = (await search(source, 'p7:3')).items;
 
   const to = { kind: 'job', id: createJobId('index', 'p7:40') };
   expect(job).toMatchObject({ status: 'superseded', label: 'Superseded' });

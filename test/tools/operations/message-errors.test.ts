@@ -68,12 +68,12 @@ describe('a failing message', () => {
       expect(stdout).toMatch(/\nTypeError\n {2}at readAddress .*message-errors\.test\.ts:\d+/);
       expect(stdout).toMatch(new RegExp(`\nrequest id +${requestIds.get(name)}\n`));
       expect(await search(source, 'p-9')).toMatchObject({
-        kind: 'read',
-        value: expect.arrayContaining([
+        incomplete: [],
+        items: expect.arrayContaining([
           expect.objectContaining({ to: { kind: 'group', name, key: 'p-9' } }),
         ]),
       });
-      expect(await search(source, 'p-')).toEqual({ kind: 'read', value: [] });
+      expect(await search(source, 'p-')).toEqual({ items: [], incomplete: [] });
     },
   );
 
@@ -183,8 +183,11 @@ describe('a failing message', () => {
     await send('mail');
     const denied = denyReads(source, /^failures#scans/);
 
-    expect(await search(denied, 'first')).toMatchObject({ kind: 'cut-off', value: { length: 1 } });
-    expect(await search(denied, 'p-1')).toEqual({ kind: 'failed', reason: 'access denied' });
+    expect(await search(denied, 'first')).toMatchObject({
+      items: [{ kind: 'failing-message' }, { kind: 'job' }],
+      incomplete: [['Could not read the failing messages of scans: access denied']],
+    });
+    await expect(search(denied, 'p-1')).rejects.toThrow('access denied');
   });
 });
 

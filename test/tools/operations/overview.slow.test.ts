@@ -374,7 +374,7 @@ describe('the list of jobs', () => {
     });
     expect((await readJobs(denied, { tab: 'failed' })).jobs).toEqual(failed);
     expect((await readFailures(denied)).failed).toEqual(failed);
-    expect(await search(denied, 'ada')).toEqual(failed);
+    await expect(search(denied, 'ada')).rejects.toThrow('access denied');
     await expect(readLimits(denied)).rejects.toThrow(failed.reason);
   });
 });
@@ -383,8 +383,7 @@ describe('the search', () => {
   it('finds jobs by their key or id, and groups by their key, but nothing by a part of it', async () => {
     const { source, submit } = startProject();
     const id = await submit('ada');
-    const find = async (text: string) =>
-      requireValue(await search(source, text)).map(({ to }) => to);
+    const find = async (text: string) => (await search(source, text)).items.map(({ to }) => to);
 
     expect(await find('ada')).toEqual([
       { kind: 'job', id },
@@ -418,7 +417,7 @@ describe('the page of limits', () => {
       2,
     );
     expect(one.items).toMatchObject([{ key: 'b', used: 1, holders: [{ key: 'b1' }] }]);
-    expect(requireValue(await search(source, 'b'))).toMatchObject([
+    expect((await search(source, 'b')).items).toMatchObject([
       { to: { kind: 'limit', name: 'render', key: 'b' } },
     ]);
   });

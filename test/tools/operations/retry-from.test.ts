@@ -56,7 +56,6 @@ describe('a job that would only replay its error', () => {
       `The job's step "check" is saved and won't run again, even if that work was undone.`,
       'The job runs again with the same input, and gets all its attempts back.',
     ]);
-    expect(preview.command).toBe('lanekeeper jobs retry order refunded --from charge --stack shop');
   });
 
   it.each([{ from: 'refund' }, { force: true }])(
@@ -116,6 +115,7 @@ it('offers to retry a cancelled child from a step before it offers a plain retry
   expect(offers).toMatchObject([
     { kind: 'retry-from', force: true },
     { kind: 'retry', force: true },
+    { kind: 'correct', force: true },
   ]);
 });
 

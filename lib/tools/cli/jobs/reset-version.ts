@@ -1,12 +1,13 @@
-import { isDebounced, readDebounceRow } from '../../../jobs/debounce/debounce-row.ts';
-import { runJobAction } from '../actions.ts';
-import { defineCommand } from '../command.ts';
+import { resetVersion } from '../../operations/declarations/job.ts';
 import { riskyActionOptions } from '../confirm.ts';
 import { connect } from '../deployment.ts';
-import { findJob, jobArguments } from './arguments.ts';
+import { defineOperationCommand } from '../operation-command.ts';
+import { jobArguments } from './arguments.ts';
+import { runJobAction } from './run-job-action.ts';
 
 /** The command `lanekeeper jobs reset-version`, which makes a debounce key forget its highest version. */
-export const jobsResetVersion = defineCommand({
+export const jobsResetVersion = defineOperationCommand({
+  operations: [resetVersion],
   arguments: {
     ...jobArguments,
     help: 'the name and the job key of any job with that debounce key, or its id',
@@ -21,13 +22,8 @@ The key's next job then counts as the newest, whatever its version is, so an old
 update that arrives late could run too. Superseded jobs don't come back, so
 submit the current version under a new job key afterwards.`,
   examples: ['index-product p7:41'] as const,
-  async run(shell, options, args) {
-    const deployment = await connect(shell, options);
-    const { source } = deployment;
-    const job = await findJob(source, args);
-    // The operator agrees to forget this version, and not one that arrives while they are reading the preview.
-    const row = isDebounced(job) ? await readDebounceRow(source.backend.store, job) : undefined;
-    const action = { kind: 'reset-version', job: { id: job.id }, version: row?.version } as const;
-    return runJobAction(deployment, job, action, { ...options, isRisky: true });
+  async run(shell, { options, toRequest }) {
+    const request = toRequest(resetVersion);
+    return runJobAction(await connect(shell, options), resetVersion, request, options);
   },
 });

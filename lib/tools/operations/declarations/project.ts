@@ -3,7 +3,7 @@
 import * as v from 'valibot';
 import { textField } from '../fields.ts';
 import { search } from '../jobs/search.ts';
-import { defineView } from '../operation.ts';
+import { defineList, defineView } from '../operation.ts';
 import { readOverview } from '../overview.ts';
 
 export const overview = defineView({
@@ -14,11 +14,11 @@ export const overview = defineView({
   read: (source, { name }) => readOverview(source, name),
 });
 
-const searchView = defineView({
+const matches = defineList({
   name: 'search',
   refresh: 'list',
-  fields: { text: v.string() },
+  fields: { text: textField({ label: 'Key, group or ID', help: 'it must match exactly' }) },
   read: (source, { text }) => search(source, text),
 });
 
-export const projectOperations = [overview, searchView] as const;
+export const projectOperations = [overview, matches] as const;

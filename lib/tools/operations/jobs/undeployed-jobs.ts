@@ -4,6 +4,7 @@
  */
 
 import { unfinishedPartitions } from '../../../core/stored/index-keys.ts';
+import { tables } from '../../../core/stored/names.ts';
 import { readJobNames } from '../../../jobs/outbox/undeployed-jobs.ts';
 import { formatCommand } from '../action.ts';
 import { type Alert, reportUnreadable } from '../alert.ts';
@@ -19,16 +20,23 @@ const maxNames = 10;
 
 /** @param source - its `catalog` must list all deployed jobs, because any job that is missing there counts as removed */
 export async function checkUndeployedJobs(source: JobSource): Promise<readonly Alert[]> {
-  // A deployment without jobs has no table `jobs`.
-  if (source.catalog.jobs.length === 0) return [];
-  const rows = await tryRead(async () => success(await readJobNames(source.backend.store)));
+  const rows = await tryRead(async () => success(await readRemovedNames(source)));
   if (rows.kind === 'failed')
     return [reportUnreadable('whether all unfinished jobs are deployed', rows.reason)];
-  const names = rows.value
-    .map(({ name }) => name)
-    .filter((name) => isRemoved(source.catalog, name));
+  const names = rows.value;
   const alerts = await Promise.all(names.slice(0, maxNames).map((name) => checkName(source, name)));
   return [...alerts.flat(), ...listOtherNames(source, names.slice(maxNames))];
+}
+
+/** Returns the names that are no longer deployed. A name leaves this list some time after its last job has finished. */
+export async function readRemovedNames({
+  backend,
+  catalog,
+}: JobSource): Promise<readonly string[]> {
+  // A deployment without jobs has no table `jobs`.
+  if (!backend.store.knows(tables.jobs)) return [];
+  const rows = await readJobNames(backend.store);
+  return rows.map(({ name }) => name).filter((name) => isRemoved(catalog, name));
 }
 
 async function checkName(source: JobSource, name: string): Promise<readonly Alert[]> {

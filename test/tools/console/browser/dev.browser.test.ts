@@ -137,7 +137,7 @@ describe("the link to a job's file", () => {
     const page = await open(toDeployment(dev), address);
 
     await page.getByRole('button', { name: 'Show input and output' }).click();
-    await page.getByText(/ller_1\.out$/).waitFor();
+    await page.getByText('Müller 1.out', { exact: true }).waitFor();
 
     expect(await page.getByRole('link', { name: 'Download' }).count()).toBe(0);
   });

@@ -40,7 +40,7 @@ const waits: readonly Wait[] = [
     state: { reason: 'retry' },
     plan: 'retry',
     causes: ['payout holder waits for a retry, after bank-busy in the step pay'],
-    button: 'Cancel holder',
+    button: 'Cancel holder…',
   },
   {
     state: { reason: 'children' },
@@ -58,13 +58,13 @@ const waits: readonly Wait[] = [
       'transfer holder waits for a slot of the limit bank',
       'transfer rival has been running',
     ],
-    button: 'Cancel rival',
+    button: 'Cancel rival…',
   },
   {
     state: { reason: 'rate', name: 'letter' },
     rival: { plan: 'succeed', status: 'succeeded' },
     causes: ['letter holder waits for the rate limit post'],
-    button: 'Cancel holder',
+    button: 'Cancel holder…',
   },
 ];
 
@@ -88,7 +88,8 @@ describe('the page of a group', () => {
       await page.getByRole('row', { name: /^1 next payout .*Waits in the group/ }).waitFor();
 
       await page.getByRole('button', { name: button }).click();
-      if (button.endsWith('…')) await page.getByRole('dialog').locator('[type=submit]').click();
+      if (button.endsWith('…'))
+        await page.locator('dialog [type=submit][aria-disabled=false]').click();
       await page.getByRole('region', { name: 'Result' }).getByRole('status').waitFor();
       await payouts.advance(120);
 
@@ -110,8 +111,8 @@ describe('the page of a job', () => {
     await dialog.locator('[type=submit]').click();
     await page.getByText('The job has the notification.').waitFor();
 
-    const original = { kind: 'notify', job, name: 'confirmation', id: 'bank-7', data: {} };
-    const response = await post(payouts.url, 'actions/job', original);
+    const original = { job: job.id, name: 'confirmation', id: 'bank-7', data: '{}' };
+    const response = await post(payouts.url, 'actions/job/notify', original);
     expect(await response.json()).toMatchObject({ kind: 'unchanged' });
   });
 
@@ -121,10 +122,10 @@ describe('the page of a job', () => {
     await page.goto(payouts.url + payouts.toJobPage('a'));
     await page.getByText('Waiting for a retry').first().waitFor();
 
-    await payouts.act({ kind: 'retry', job: first });
+    await payouts.retry(first);
     const second = await payouts.waitForJob('a', { reason: 'retry', generation: 2 });
     payouts.local.faults.crash({ at: 'claim', when: 'after' });
-    await payouts.act({ kind: 'retry', job: second });
+    await payouts.retry(second);
     await payouts.advance(600);
     await page.getByText(/^The job succeeded/).waitFor();
 
@@ -165,10 +166,10 @@ describe('the page of a job', () => {
     await page.getByText('Waiting for a retry').first().waitFor();
     // From here on, the page gets no answer when it reads the job.
     await new Promise((onRequest) => void page.route(/\/api\/job\?/, onRequest));
-    await payouts.act({ kind: 'retry', job });
+    await payouts.retry(job);
     await payouts.waitForJob('a', { reason: 'retry', generation: 2 });
 
-    await page.getByRole('button', { name: 'Cancel', exact: true }).click();
+    await page.getByRole('button', { name: 'Cancel…', exact: true }).click();
 
     await page.getByText('The job has changed since you saw it').waitFor();
     expect(await payouts.readJob('a')).toMatchObject({ status: 'waiting', generation: 2 });

@@ -19,7 +19,7 @@ it('corrects the input of a notified job only if the operator reuses its notific
   await page.getByRole('button', { name: 'Correct the input…' }).click();
   await dialog.getByLabel('Input, as JSON').fill('100');
   await dialog.getByText('would also count for the new input').waitFor();
-  await dialog.getByLabel('Reuse notifications').selectOption('yes');
+  await dialog.getByLabel('Reuse notifications').check();
   await dialog.locator('[type=submit][aria-disabled=false]').click();
 
   await page.getByText('The job runs again.').waitFor();

@@ -49,7 +49,7 @@ describe('a deployment on an emulator', () => {
     await page.getByRole('button', { name: 'Cancel…' }).click();
     await page.getByRole('dialog').getByText('lanekeeper jobs cancel').waitFor();
 
-    await payouts.act({ kind: 'retry', job });
+    await payouts.retry(job);
     const changed = await payouts.waitForJob('stale', { reason: 'retry', generation: 2 });
     await page.getByRole('dialog').locator('[type=submit]').click();
 
@@ -149,7 +149,7 @@ describe('a deployment on an emulator', () => {
     await page.getByRole('button', { name: 'Retry…' }).click();
     await page.getByRole('dialog').getByText('lanekeeper jobs retry').waitFor();
     const responses = await Promise.all([
-      post(payouts.readOnlyUrl, 'actions/job', { kind: 'retry', job }),
+      post(payouts.readOnlyUrl, 'actions/job/retry', { job: job.id }),
       post(payouts.readOnlyUrl, 'actions/jobs', { kind: 'retry', jobs: [job] }),
       post(payouts.readOnlyUrl, 'actions/queue', {
         kind: 'purge',
@@ -185,10 +185,10 @@ describe('a deployment on an emulator', () => {
 /** A deployment asks before it acts, and shows data only after a click. */
 function testEverySource(getPayouts: () => Payouts, kind: 'in memory' | 'deployed'): void {
   async function press(page: Page, name: string, clickCount = 1): Promise<void> {
-    if (kind === 'in memory')
+    if (kind === 'in memory' && !name.startsWith('Cancel'))
       return page.getByRole('button', { name, exact: true }).click({ clickCount });
     await page.getByRole('button', { name: `${name}…`, exact: true }).click();
-    return page.getByRole('dialog').locator('[type=submit]').click({ clickCount });
+    return page.locator('dialog [type=submit][aria-disabled=false]').click({ clickCount });
   }
 
   it('leads from the overview to the dead letter of a plain queue', async () => {

@@ -104,8 +104,9 @@ function connect(url: string, send: Send, letTimePass?: () => Promise<void>) {
       expect(job).toMatchObject(state);
       return job;
     });
-  async function act(action: object): Promise<void> {
-    expect(await (await post(url, 'actions/job', action)).json()).toMatchObject({ kind: 'done' });
+  async function act(kind: 'submit' | 'retry', request: object): Promise<void> {
+    const response = await post(url, `actions/job/${kind}`, request);
+    expect(await response.json()).toMatchObject({ kind: 'done' });
   }
 
   return {
@@ -114,16 +115,12 @@ function connect(url: string, send: Send, letTimePass?: () => Promise<void>) {
     read,
     readJob,
     waitForJob,
-    act,
+    retry: ({ id }: JobSummary) => act('retry', { job: id }),
     /** Submits a payout, or a job of `state.name`, and waits until it has this state. */
     async submit(key: string, input: Partial<Input>, state: Partial<JobSummary>) {
       const { name = 'payout' } = state;
-      await act({
-        kind: 'submit',
-        name,
-        key,
-        input: { seller: key, plan: 'succeed', note: '', ...input },
-      });
+      const json = JSON.stringify({ seller: key, plan: 'succeed', note: '', ...input });
+      await act('submit', { name, key, input: json });
       return waitForJob(key, state);
     },
     /** Sends a message that fails, and waits until it is a dead letter. */

@@ -3,15 +3,18 @@ import { formatNumber } from '../../../operations/format.ts';
 import type { ChildrenProgress, ChildrenView } from '../../../operations/jobs/views.ts';
 import { Heading } from '../components/card.tsx';
 import { JobLink, StatusIcon } from '../components/job-link.tsx';
+import type { ListAddress } from '../components/list.tsx';
 import { Unreadable } from '../components/read-result.tsx';
 import { Table } from '../components/table.tsx';
 
 /** Has a part for each `job.all` or `job.call`. */
 export function ChildrenCard({
   steps,
+  list,
   onCount,
 }: {
   steps: readonly ChildrenView[];
+  list: ListAddress<'job/children'>;
   onCount(): void;
 }) {
   return (
@@ -19,6 +22,14 @@ export function ChildrenCard({
       {steps.map(({ spanId, name, count, progress }) => (
         <Fragment key={spanId}>
           <Heading title="Children" note={`${formatNumber(count)} in ${name}`} />
+          {count > 1 && (
+            <p class="note buttons">
+              <a href={list.toAddress({ step: name, outcome: undefined })}>List all</a>
+              <a href={list.toAddress({ step: name, outcome: 'failed or cancelled' })}>
+                List the failed ones
+              </a>
+            </p>
+          )}
           {progress === undefined && (
             <p class="note">
               Counting them takes about one read unit for every 100.{' '}

@@ -67,10 +67,9 @@ function Output({ job, data: { output, files, failure } }: { job: JobSummary; da
 }
 
 function ResultFile({ file }: { file: JobData['files'][number] }) {
-  const { key, contentType, size } = file;
-  const name = key.split('/').at(-1);
+  const { key, contentType, size, fileName } = file;
   const download = useSource().kind === 'dev' && (
-    <a class="button link" href={toApiUrl('dev/file', { key })} download={name}>
+    <a class="button link" href={toApiUrl('dev/file', { key })} download={fileName}>
       Download
     </a>
   );
@@ -86,7 +85,7 @@ function ResultFile({ file }: { file: JobData['files'][number] }) {
           </>
         }
       />
-      <pre>{name}</pre>
+      <pre>{fileName}</pre>
     </>
   );
 }

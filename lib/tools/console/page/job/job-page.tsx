@@ -1,8 +1,9 @@
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { formatKey } from '../../../operations/format.ts';
 import type { JobDetails } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { FactList } from '../components/fact-list.tsx';
+import { useListAddress } from '../components/list.tsx';
 import { getJobLook } from '../components/looks.ts';
 import { Sentence } from '../components/sentence.tsx';
 import { Title } from '../components/title.tsx';
@@ -10,10 +11,11 @@ import { Loaded } from '../shell/loaded.tsx';
 import { useSource } from '../shell/source.ts';
 import { useRead } from '../use-read.ts';
 import { ChangesCard } from './changes-card.tsx';
+import { ChildList } from './child-list.tsx';
 import { ChildrenCard } from './children-card.tsx';
 import type { DataAccess } from './data-access.tsx';
 import { DataCard } from './data-card.tsx';
-import { OfferButtons } from './job-buttons.tsx';
+import { EraseButton, OfferButtons } from './job-buttons.tsx';
 import { SpanPanel } from './span-panel.tsx';
 import { Waterfall } from './waterfall.tsx';
 import { findRowToShow, listRows } from './waterfall-layout.ts';
@@ -29,6 +31,10 @@ export function JobPage() {
   const dataPoll = useRead('job/data', isRevealed ? { id } : undefined);
   // While the data is hidden, the cards show a button that calls `reveal`.
   const access = { ...dataPoll, reveal: isRevealed ? undefined : () => setRevealed(true) };
+  // A link that sets the list's step opens it. Choosing all steps there must not close it again.
+  const children = useListAddress('job/children', { prefix: 'children', fixed: { id } });
+  const showsChildren = useRef(false);
+  showsChildren.current ||= Object.keys(children.request).length > 1;
   return (
     <>
       {poll.error && !poll.answer && <Title text={id} trail={[['Jobs', 'jobs']]} />}
@@ -40,10 +46,15 @@ export function JobPage() {
             <div class="thirds">
               <DataCard job={details.job} access={access} />
               {details.children.length > 0 && (
-                <ChildrenCard steps={details.children} onCount={() => setCountsAllChildren(true)} />
+                <ChildrenCard
+                  steps={details.children}
+                  list={children}
+                  onCount={() => setCountsAllChildren(true)}
+                />
               )}
               <ChangesCard details={details} />
             </div>
+            {showsChildren.current && <ChildList list={children} steps={details.children} />}
           </>
         )}
       </Loaded>
@@ -70,6 +81,7 @@ function JobTitle({ details: { job, sentence, advice, offers } }: { details: Job
         </span>
         <div class="buttons">
           <OfferButtons offers={offers} hasPrimary />
+          <EraseButton job={job} />
         </div>
       </Title>
       <div class="intro">

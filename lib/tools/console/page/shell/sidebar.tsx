@@ -51,8 +51,8 @@ function SearchField() {
   }, []);
   function submit(event: Event) {
     event.preventDefault();
-    const text = input.current?.value.trim();
-    if (text) route(toAddress({ kind: 'search', text }));
+    const text = input.current?.value ?? '';
+    if (text !== '') route(toAddress({ kind: 'search', text }));
   }
   return (
     <search>

@@ -3,6 +3,7 @@
  * and whether the preview *pins* the job's state, which means that the action is refused if that state changes.
  */
 
+import { isDebounced, readDebounceRow } from '../../../../jobs/debounce/debounce-row.ts';
 import { hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
 import type { ActionPreview, Call } from '../../operation.ts';
 import type { JobSource } from '../../source.ts';
@@ -33,20 +34,25 @@ export async function previewOnJob(
 ): Promise<ActionPreview<NamedJob>> {
   const job = await findJob(source, [name, key]);
   const preview = await previewJobAction(source, { ...change, job: referTo(job, seen) });
-  const { id, ...current } = toSeenJob(job);
-  // The name and the key make the command that a dialog shows easier to check than the id does.
-  const pins = {
-    job: job.name,
-    key: job.key,
-    seen: seen ?? (pinsState(job, change, caller) ? current : undefined),
-  };
   return {
     ...preview,
     isPossible:
       preview.isPossible || (preview.would === 'refused' && completesCancellation(job, change)),
     isRisky: isRisky(job, change),
-    pins,
+    pins: pinJob(job, seen, pinsState(job, change, caller)),
   };
+}
+
+/** The operator agrees to forget one version, and not another that arrives while they are reading the preview. */
+export async function previewReset(
+  source: JobSource,
+  request: NamedJob & { readonly version?: number | undefined },
+) {
+  const job = await findJob(source, [request.job, request.key]);
+  const row = isDebounced(job) ? await readDebounceRow(source.backend.store, job) : undefined;
+  const version = request.version ?? row?.version;
+  const preview = await previewJobAction(source, { kind: 'reset-version', job, version });
+  return { ...preview, pins: { job: job.name, key: job.key, version } };
 }
 
 export async function applyOnJob(
@@ -55,6 +61,12 @@ export async function applyOnJob(
 ): Promise<JobOutcome> {
   const job = await findJob(source, [name, key]);
   return applyJobAction(source, { ...change, job: referTo(job, seen) });
+}
+
+/** Pins the job's name and key, because they make the command that a dialog shows easier to check than the id does. */
+export function pinJob(job: JobRow, seen: NamedJob['seen'], withState: boolean): NamedJob {
+  const { id, ...current } = toSeenJob(job);
+  return { job: job.name, key: job.key, seen: seen ?? (withState ? current : undefined) };
 }
 
 const referTo = ({ id }: JobRow, seen: NamedJob['seen']): JobReference => ({ id, ...seen });

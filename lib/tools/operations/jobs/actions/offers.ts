@@ -5,6 +5,7 @@
  * `source` is the deployment or the local dev server, and its `catalog` lists the jobs that the user's config defines.
  */
 
+import type { Instant } from '../../../../core/time.ts';
 import { canCancel } from '../../../../jobs/client/decide-cancel.ts';
 import {
   awaitsOperator,
@@ -46,11 +47,17 @@ export function listOffers(source: JobSource, job: JobRow, keyState?: KeyState):
   if (canNotify) offers.push({ kind: 'notify', label: 'Send notification', job: seen, names });
   if (job.status === 'running' && job.cancelRequestedAt === undefined)
     offers.push({ kind: 'retry', label: 'Force a retry', job: seen, force: true });
+  if (waitsForGroupAndStart(job, source.backend.clock.now()))
+    offers.push({ kind: 'retry', label: 'Start at its turn', job: seen, force: false });
   const version = findRow(keyState)?.version;
   if (version !== undefined)
     offers.push({ kind: 'reset-version', label: 'Reset the version', job: seen, version });
   return offers;
 }
+
+/** A retry ends such a job's wait for its start time, but it still waits for the earlier jobs of its group. */
+const waitsForGroupAndStart = ({ reason, startAt }: JobRow, now: Instant): boolean =>
+  reason === 'group' && (startAt ?? now) > now;
 
 /** Lists only the actions that get a failed or waiting job moving again. */
 export function listOffersToContinue(
@@ -112,11 +119,17 @@ function listOffersToRunAgain(job: JobRow): readonly Offer[] {
     if (needsForce) retries.unshift(retryFromStep);
     else retries.push(retryFromStep);
   }
-  if (isCancelled) return retries;
   const isNotified = listRecords(job, 'notification').length > 0;
   return [
     ...retries,
-    { kind: 'correct', label: 'Correct the input', job: seen, isNotified, ...choice },
+    {
+      kind: 'correct',
+      label: 'Correct the input',
+      job: seen,
+      force: isCancelled,
+      isNotified,
+      ...choice,
+    },
   ];
 }
 

@@ -9,7 +9,7 @@ import { readJobOrThrow, readWellFormedJob } from '../../../../jobs/engine/malfo
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
 import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';
 import { requireSameJob } from '../../../../jobs/submit/same-job.ts';
-import { type ActionOutcome, formatCommand, type Preview } from '../../action.ts';
+import type { ActionOutcome, Preview } from '../../action.ts';
 import { formatKey } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
 import { say, type Text } from '../../text.ts';
@@ -67,7 +67,6 @@ export async function previewJobAction(source: JobSource, action: JobAction): Pr
     isPossible,
     effects: isPossible ? effects : [outcome.message],
     confirmation: isForced && source.kind === 'deployment' ? source.name : undefined,
-    command: formatJobCommand(source, action, job ? [job.name, job.key] : [id]),
   };
 }
 
@@ -190,46 +189,9 @@ function nameAction(action: JobAction, job: JobRow | undefined): Pick<Preview, '
 }
 
 function nameRetry(name: string, job: JobRow | undefined, byForce: string) {
-  // The reason `time` means that the job is waiting for a certain time, rather than for a retry.
-  const verb = job?.reason === 'time' ? 'Start' : 'Retry';
-  const how = job?.status === 'waiting' ? ' now' : byForce;
+  // With these reasons, the job is waiting for its first attempt, rather than for a retry.
+  const verb = job?.reason === 'time' || job?.reason === 'group' ? 'Start' : 'Retry';
+  const when = job?.reason === 'group' ? ' at its turn' : ' now';
+  const how = job?.status === 'waiting' ? when : byForce;
   return { title: `${verb} ${name}${how}?`, button: verb + how };
-}
-
-/** Returns the CLI command that performs the same action. The CLI has no command for skipping a wait. */
-function formatJobCommand(
-  source: JobSource,
-  action: JobAction,
-  jobArguments: readonly string[],
-): string | undefined {
-  const json = (value: unknown) => JSON.stringify(value ?? null);
-  switch (action.kind) {
-    case 'submit': {
-      const { name, key, input } = action;
-      return formatCommand(source, 'jobs submit', [name, key], { input: json(input) });
-    }
-    case 'notify': {
-      const options = { name: action.name, id: action.id, data: json(action.data) };
-      return formatCommand(source, 'jobs notify', jobArguments, options);
-    }
-    case 'retry':
-    case 'cancel': {
-      const { kind, force, from, reason } = action;
-      const input = hasNewInput(action) && json(action.input);
-      const options = {
-        input,
-        'reuse-notifications': action.reuseNotifications,
-        from,
-        force,
-        reason,
-      };
-      return formatCommand(source, `jobs ${kind}`, jobArguments, options);
-    }
-    case 'reset-version':
-      return formatCommand(source, 'jobs reset-version', jobArguments);
-    case 'skip':
-      return undefined;
-    default:
-      return assertNever(action);
-  }
 }
