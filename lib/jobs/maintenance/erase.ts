@@ -1,5 +1,5 @@
 /*
- * Erases the user's data from a job that has ended, when an operator asks for that on the command line.
+ * Erases the user's data from a job that has ended, when an operator asks for that in one of our tools.
  *
  * The data is in three places: the job's DynamoDB row, its inputs and files in S3, and its history of errors in the
  * table `messages`. The row itself stays, without the data, and gets the field `erasedAt`.
