@@ -141,9 +141,10 @@ describe('the keyboard alone', () => {
     const button = page.getByRole('button', { name: 'Cancel po-20931' });
 
     await keyboard.type('/seller-4821\n');
-    // The queue of webhooks has a group with this key too.
-    await page.getByText('A group of webhooks').waitFor();
+    // The queue of webhooks has a group with this key too, which comes first because its message is failing.
+    await page.getByText('Group seller-4821 of webhooks').waitFor();
     await tabTo(page, 'Open group');
+    await keyboard.press('Tab');
     await keyboard.press('Enter');
     await button.waitFor();
     await tabTo(page, 'Cancel po-20931…');

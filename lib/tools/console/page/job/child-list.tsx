@@ -21,7 +21,7 @@ export function ChildList({ list, steps }: ChildListProps) {
     if (isLoaded) element.current?.scrollIntoView();
   }, [isLoaded]);
   return (
-    <section ref={element} aria-label="List of children">
+    <section class="stack" ref={element} aria-label="List of children">
       <Filters list={list} omit={['id']} choices={{ step: steps.map(({ name }) => name) }} />
       <Loaded poll={poll}>
         {(page) => (
