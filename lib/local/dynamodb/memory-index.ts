@@ -62,10 +62,13 @@ export class MemoryIndex {
   /**
    * Yields the matching rows. Each page is a snapshot that is taken when the caller asks for the page's first row. As
    * on DynamoDB, a later page therefore sees writes that were made during the query.
+   *
+   * @param afterId - the id of the row `query.after`
    */
-  *query(query: RowQuery): Generator<Row> {
+  *query(query: RowQuery, afterId = ''): Generator<Row> {
     const { limit = Number.POSITIVE_INFINITY, pageSize = limit } = query;
-    let after: Entry | undefined;
+    const row = query.after;
+    let after: Entry | undefined = row && { id: afterId, sortKey: row[this.#key.sk], row };
     for (let remaining = limit; remaining > 0;) {
       const page = this.#readPage(query, Math.min(pageSize, remaining), after);
       yield* page.rows;

@@ -144,7 +144,11 @@ export class MemoryStore implements Store {
       );
     }
     const index = query.index === undefined ? primaryIndex : this.#getIndex(table, query.index);
-    for (const row of index.query(query)) yield copyRow(row);
+    const keyNames = sortKey ? [pk, sk] : [pk];
+    const { after } = query;
+    const afterKey = after && Object.fromEntries(keyNames.map((name) => [name, after[name]]));
+    const afterId = afterKey && serializeKey(afterKey as PrimaryKey);
+    for (const row of index.query(query, afterId)) yield copyRow(row);
   }
 
   async *scan(table: string): AsyncIterable<Row> {
