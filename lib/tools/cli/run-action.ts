@@ -13,6 +13,8 @@ import { createCall, parseCommandRequest } from './operation-command.ts';
 interface RunOptions<Previewed, Outcome> extends Partial<RiskyActionOptions> {
   /** The job, queue or group on which the command acts. It begins the output, and is part of the JSON. */
   readonly subject: Readonly<Partial<Record<'name' | 'key' | 'group', string>>>;
+  /** Replaces the line above the preview that comes before the question. */
+  formatHeading?(preview: Previewed): string;
   /** Replaces the usual output of a dry run, and of an action that has nothing to do. */
   printPreview?(preview: Previewed): CommandResult | Promise<CommandResult>;
   /** Replaces the usual output of an action that has run. */
@@ -39,7 +41,7 @@ export async function runAction<
   if (dryRun || !isPossible)
     return options.printPreview?.(preview) ?? printPreview(deployment, subject, preview, dryRun);
 
-  const heading = `${Object.values(subject).join(' ')}:`;
+  const heading = options.formatHeading?.(preview) ?? `${Object.values(subject).join(' ')}:`;
   if (isRisky && !(await confirm(deployment, { heading, effects, question }, { yes })))
     return 'failed';
 
