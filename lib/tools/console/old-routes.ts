@@ -1,6 +1,5 @@
 import { Hono } from 'hono';
 import { applyJobAction } from '../operations/jobs/actions/actions.ts';
-import { applyBulkAction, previewBulkAction } from '../operations/jobs/actions/bulk.ts';
 import { previewJobAction } from '../operations/jobs/actions/preview.ts';
 import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
 import { sendMessage } from '../operations/queues/send.ts';
@@ -15,9 +14,6 @@ export function createOldRoutes({ getSource }: ConsoleSource): Hono {
 
   add('/previews/job', previewJobAction);
   add('/actions/job', applyJobAction);
-
-  add('/previews/jobs', previewBulkAction);
-  add('/actions/jobs', applyBulkAction);
 
   add('/previews/queue', previewQueueAction);
   add('/actions/queue', applyQueueAction);

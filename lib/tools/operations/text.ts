@@ -2,6 +2,7 @@ import type { JobId } from '../../core/ids.ts';
 import { formatIsoTime, type Instant } from '../../core/time.ts';
 import type { JobState } from '../../jobs/row/job-row.ts';
 import { formatKey } from './format.ts';
+import type { StatusFilter } from './jobs/filters.ts';
 
 /** A sentence with links. The page renders its parts, and the command line prints it with {@link formatText}. */
 export type Text = readonly TextPart[];
@@ -17,20 +18,11 @@ export type TextPart =
 /** The page of the console to which a link leads. */
 export type LinkTarget =
   | { readonly kind: 'job'; readonly id: JobId }
-  | {
-      readonly kind: 'jobs';
-      readonly tab?: JobTab;
-      readonly name?: string;
-      readonly group?: string;
-      readonly error?: string;
-    }
+  | { readonly kind: 'jobs'; readonly status?: StatusFilter; readonly name?: string }
   | { readonly kind: 'failures'; readonly name?: string }
   | { readonly kind: 'group' | 'limit'; readonly name: string; readonly key: string }
   | { readonly kind: 'queue'; readonly name: string }
   | { readonly kind: 'groups' | 'limits' | 'queues' | 'schedules' | 'events' };
-
-/** `active` means queued or running. */
-export type JobTab = 'all' | 'active' | 'waiting' | 'retrying' | 'failed';
 
 /**
  * Builds a text from a template, as in say`It failed with ${code(name)}.` The values `undefined` and `false` add

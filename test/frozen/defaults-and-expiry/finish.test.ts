@@ -21,5 +21,7 @@ it("today's code finishes the dump's work with its generated defaults, and expir
   expect(inS3).toMatchObject({ output: { last: 'old-204', year: 2030 } });
   expect(await jobs.readStep(caller, 'parent', 'look')).toEqual({ kind: 'missing' });
   expect(await jobs.get(report, 'done')).toBeUndefined();
-  await expect(stack.run('jobs retry ship --yes')).rejects.toThrow(/completed\s+with\s+writes/);
+  await expect(stack.run('jobs retry ship --status failed --yes')).rejects.toThrow(
+    /completed\s+with\s+writes/,
+  );
 });

@@ -84,7 +84,7 @@ describe('a job that fails with a plain 402', () => {
   it('is included in a bulk retry', async () => {
     const { local, operate } = await failRenewal();
 
-    await operate('jobs retry renewal');
+    await operate('jobs retry renewal --status failed');
 
     expect(await local.jobs.get(renewal, 'order-1')).toMatchObject({ status: 'succeeded' });
   });

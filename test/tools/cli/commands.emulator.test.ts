@@ -75,7 +75,7 @@ describe('wrong usage', () => {
     ],
     ['jobs retry a --input 1', /^usage-wrong: --input works only on a single job/],
     ['jobs retry a b --error bad', /^usage-wrong: pass either a KEY or filters/],
-    ['jobs retry a --status running', /^usage-wrong: --status must be failed or .*"running"/],
+    ['jobs retry a --status running', /^usage-wrong: --status must be one of failed, .*"running"/],
     ['jobs erase a b', /^usage-wrong: --reason is required/],
     ['jobs notify a b --name c', /^usage-wrong: --id is required/],
     ['jobs notify a b --name c --id d --data yes', /^usage-wrong: --data must be JSON .* got yes/],

@@ -142,7 +142,9 @@ describe('a debounced job', () => {
       expect(text.match(/(?<=\$ lanekeeper jobs )\w+/g)).toEqual(['cancel']);
     }
     expect((await run('status')).text).toContain("Such a job can't run again, so cancel it.");
-    expect((await run('jobs retry index --yes')).text).toMatch(/no job to retry.*leaves out 1/s);
+    expect((await run('jobs retry index --status failed --yes')).text).toMatch(
+      /no job to retry.*leaves out 1/s,
+    );
     expect(world.indexed).toEqual(['p7:2']);
   });
 

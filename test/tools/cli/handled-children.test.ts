@@ -50,7 +50,7 @@ async function failOrder(run: Run) {
   await local.jobs.submit(order, request('o-1'));
   await local.clock.advance(hours(1));
   world.isFixed = true;
-  async function retry(flags = '--yes', ask?: () => Promise<string>) {
+  async function retry(flags = '--status failed --yes', ask?: () => Promise<string>) {
     const { code, stdout, stderr } = await createCli(source, ask)(`jobs retry purchase ${flags}`);
     await local.clock.advance(minutes(1));
     return { code, text: stdout + stderr, shipped: world.shipped.toSorted() };
@@ -161,11 +161,14 @@ describe('a retry of many jobs', () => {
     expect(await retry()).toMatchObject({ code: 0, shipped: ['a'] });
   });
 
-  it.each(['--include-handled --yes', 'a'])('retries a handled child with "%s"', async (flags) => {
-    const { retry } = await failOrder(buyOrRefund);
+  it.each(['--status failed --include-handled --yes', 'a'])(
+    'retries a handled child with "%s"',
+    async (flags) => {
+      const { retry } = await failOrder(buyOrRefund);
 
-    expect(await retry(flags)).toMatchObject({ code: 0, shipped: ['a'] });
-  });
+      expect(await retry(flags)).toMatchObject({ code: 0, shipped: ['a'] });
+    },
+  );
 
   it("leaves out a child whose parent's steps were erased", async () => {
     const { local, order, retry } = await failOrder(buyOrRefund);
@@ -194,7 +197,7 @@ describe('a retry of many jobs', () => {
     const { source, retry } = await failOrder((job, jobs) => buyAll(job, jobs, ['a', 'b', 'c']));
     const read = vi.spyOn(source.backend.store, 'read');
 
-    await retry('--dry-run');
+    await retry('--status failed --dry-run');
 
     expect(read.mock.calls.filter(([, key]) => JSON.stringify(key).includes('order'))).toHaveLength(
       1,
@@ -217,7 +220,7 @@ it("keeps a group's order by leaving out the jobs behind a handled child", async
   await local.jobs.submit(entry, request('second'));
   await settle();
 
-  const { stdout } = await createCli(source)('jobs retry entry --yes');
+  const { stdout } = await createCli(source)('jobs retry entry --status failed --yes');
 
   expect(stdout).toMatch(/no job to retry.*1 child job.*also leaves out 1 later job/s);
 });

@@ -211,8 +211,8 @@ describe('the sentence on a job', () => {
     expect(toWords(sentence)).toContain(
       "Your config doesn't define the job payout, so no worker can run it.",
     );
-    const { jobs } = await readJobs({ ...source, catalog }, { name: 'payout' });
-    expect(toWords(requireValue(jobs)[0]?.activity)).toContain('no worker can run it');
+    const { items } = await readJobs({ ...source, catalog }, { name: 'payout' });
+    expect(toWords(items[0]?.activity)).toContain('no worker can run it');
     expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
   });
 

@@ -51,7 +51,7 @@ describe('lanekeeper jobs retry without a key', () => {
     await fail(...keys);
     deployFix();
 
-    const { code, stdout } = await lanekeeper('jobs retry invoice --yes');
+    const { code, stdout } = await lanekeeper('jobs retry invoice --status failed --yes');
     await local.runUntilIdle();
 
     const byGroup = (all: string[]) =>
@@ -65,9 +65,9 @@ describe('lanekeeper jobs retry without a key', () => {
     await fail('ada-1', 'ada-card', 'bob-1');
     const answering = (answer: string) => createCli(source, async () => answer);
 
-    const withoutTerminal = await lanekeeper('jobs retry invoice');
-    const declined = await answering('n')('jobs retry invoice');
-    const dryRun = await lanekeeper('jobs retry invoice --dry-run --yes');
+    const withoutTerminal = await lanekeeper('jobs retry invoice --status failed');
+    const declined = await answering('n')('jobs retry invoice --status failed');
+    const dryRun = await lanekeeper('jobs retry invoice --status failed --dry-run --yes');
     const cards = await answering('y')('jobs retry invoice --error card-declined --json');
     const others = await answering('y')('jobs retry invoice --error TypeError');
 
@@ -97,7 +97,7 @@ describe('lanekeeper jobs retry without a key', () => {
       },
     });
 
-    const { code, stdout } = await createCli(refusing)('jobs retry invoice --yes');
+    const { code, stdout } = await createCli(refusing)('jobs retry invoice --status failed --yes');
     await local.runUntilIdle();
 
     expect(splitLines(stdout)).toEqual([
@@ -126,7 +126,7 @@ describe('a job that has saved an error', () => {
     const { lanekeeper, fail } = startInvoices();
     await fail('ada-1', 'ada-refund', 'ada-3');
 
-    const { code, stdout, stderr } = await lanekeeper('jobs retry invoice --yes');
+    const { code, stdout, stderr } = await lanekeeper('jobs retry invoice --status failed --yes');
 
     expect(stderr).toMatch(
       /leaves out 1 job .* Retry invoice ada-refund from.* also leaves out 1 later job /s,
@@ -270,7 +270,9 @@ describe('wrong arguments', () => {
   it.each([
     ['jobs list payuot', 2, /^name-unknown: .*"payuot". Use one of payout, transfer\n$/],
     ['jobs show payuot a', 2, /Use one of payout, transfer/],
-    ['jobs retry payuot', 2, /Use one of payout, transfer/],
+    ['jobs retry payuot --status failed', 2, /Use one of payout, transfer/],
+    ['jobs retry payout --yes', 2, /pass a KEY, or a filter such as --status failed/],
+    ['jobs list payout --since 1h --until 2h', 2, /no time is both since 1h and before 2h/],
     ['dead-letters list payuot', 2, /payout, transfer/],
     ['jobs list payout --status done', 2, /--status must be one of .* "done"/],
     ['jobs show payout', 2, /expected a KEY after "payout"/],

@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import type { Row } from '../../../lib/core/ports/store.ts';
 import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import {
   defineJob,
@@ -19,9 +18,8 @@ import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bu
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
 import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
-import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';
+import { type JobsQuery, readJobs } from '../../../lib/tools/operations/jobs/list.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
-import type { JobsQuery } from '../../../lib/tools/operations/jobs/views.ts';
 import { type Overview, readOverview, readStatus } from '../../../lib/tools/operations/overview.ts';
 import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
@@ -47,8 +45,8 @@ const webhooks = defineQueue({
 });
 
 async function listKeys(source: Source, query: JobsQuery): Promise<readonly string[]> {
-  const { jobs, next } = await readJobs(source, query);
-  const keys = requireValue(jobs).map(({ key }) => key);
+  const { items, next } = await readJobs(source, query);
+  const keys = items.map(({ key }) => key);
   expect(keys.length).toBeLessThanOrEqual(50);
   return next === undefined
     ? keys
@@ -117,7 +115,7 @@ describe('the overview', () => {
     ]);
     expect(top).toMatchObject({ count: 2, message: expect.stringMatching(/^order \d has no/) });
     expect(requireValue(failures.expected)).toMatchObject([{ error: 'card-declined' }]);
-    expect((await listKeys(source, { tab: 'failed', error: top?.errorId })).toSorted()).toEqual([
+    expect((await listKeys(source, { status: 'failed', error: top?.errorId })).toSorted()).toEqual([
       '2',
       '3',
     ]);
@@ -259,12 +257,12 @@ describe('the overview', () => {
     const denied = denyReads(source, /^(blocked|check|send)#/);
 
     expect((await readOverview(denied)).alerts).toEqual([]);
-    expect((await readJobs(denied, { tab: 'waiting' })).jobs).toEqual({ kind: 'read', value: [] });
+    expect((await readJobs(denied, { status: 'waiting' })).items).toEqual([]);
   });
 });
 
 describe('the list of jobs', () => {
-  it('filters by tab, name and group', async () => {
+  it('filters by status, name and group', async () => {
     const { source, submit } = startProject();
     await submit('done');
     await submit('failed', 'fail');
@@ -273,16 +271,16 @@ describe('the list of jobs', () => {
     await submit('running', 'work', { job: transfer });
 
     expect(await listKeys(source, {})).toEqual(['running', 'sleeping', 'behind', 'failed', 'done']);
-    expect(await listKeys(source, { tab: 'active' })).toEqual(['running']);
-    expect(await listKeys(source, { tab: 'waiting' })).toEqual(['behind', 'sleeping']);
+    expect(await listKeys(source, { status: 'active' })).toEqual(['running']);
+    expect(await listKeys(source, { status: 'waiting' })).toEqual(['behind', 'sleeping']);
     expect(await listKeys(source, { name: 'transfer' })).toEqual(['running']);
     expect(await listKeys(source, { group: 'ada' })).toEqual([
-      'running',
-      'behind',
-      'failed',
       'done',
+      'failed',
+      'behind',
+      'running',
     ]);
-    expect(await listKeys(source, { group: 'ada', name: 'payout', tab: 'failed' })).toEqual([
+    expect(await listKeys(source, { group: 'ada', name: 'payout', status: 'failed' })).toEqual([
       'failed',
     ]);
   });
@@ -298,13 +296,10 @@ describe('the list of jobs', () => {
     const count = (prefix: string) => Array.from({ length: 300 }, (_, i) => `${prefix}-${i}`);
 
     expect(await listKeys(source, { name: 'transfer' })).toEqual(count('succeeded').reverse());
-    expect(await listKeys(source, { tab: 'waiting' })).toEqual(count('ada'));
-    expect(await listKeys(source, { group: 'ada' })).toEqual([
-      ...count('ada').reverse(),
-      'ada-holder',
-    ]);
+    expect(await listKeys(source, { status: 'waiting' })).toEqual(count('ada'));
+    expect(await listKeys(source, { group: 'ada' })).toEqual(['ada-holder', ...count('ada')]);
     await plantEndedJobs(source.backend, { name: 'review', count: 300, status: 'failed' });
-    expect(await listKeys(source, { name: 'review', tab: 'failed' })).toEqual(
+    expect(await listKeys(source, { name: 'review', status: 'failed' })).toEqual(
       count('failed').reverse(),
     );
     await expect(readJobs(source, { after: 'x' })).rejects.toMatchObject({ code: 'page-invalid' });
@@ -322,40 +317,27 @@ describe('the list of jobs', () => {
     await local.runUntilIdle();
     const { store } = source.backend;
     const query = store.query.bind(store);
-    vi.spyOn(store, 'query').mockImplementation(async function* (table, { limit, ...rest }) {
-      const rows: Row[] = [];
-      for await (const row of query(table, rest)) rows.unshift(row);
-      yield* rows.slice(0, limit);
-    });
+    vi.spyOn(store, 'query').mockImplementation((table, settings) =>
+      // All entries are ties, so this changes only their order within each partition.
+      query(table, { ...settings, descending: true }),
+    );
 
-    expect((await listKeys(source, { tab: 'waiting' })).toSorted()).toEqual(
+    expect((await listKeys(source, { status: 'waiting' })).toSorted()).toEqual(
       requests.map(({ key }) => key).sort(),
     );
   });
 
-  it('says so if it has stopped searching for an error among too many failed jobs', async () => {
+  it('offers a next page if it has stopped searching for an error among too many failed jobs', async () => {
     const { source } = startProject();
-    const query = { tab: 'failed', error: 'TypeError.1' } as const;
+    const query = { status: 'failed', error: 'TypeError.1' } as const;
     await plantEndedJobs(source.backend, { name: 'transfer', count: 100, status: 'failed' });
-    expect((await readJobs(source, query)).skipsJobs).toBe(false);
+    expect(await readJobs(source, query)).toMatchObject({ items: [], next: undefined });
 
     await plantEndedJobs(source.backend, { name: 'payout', count: 11_000, status: 'failed' });
 
-    expect((await readJobs(source, query)).skipsJobs).toBe(true);
-  });
-
-  it('says so if too many jobs are due in one millisecond to list them all', async () => {
-    const { source } = startProject();
-    const group = { name: 'seller', key: 'ada' };
-    await plantGroup(source.backend, { name: 'payout', count: 1_600, group });
-    const { store } = source.backend;
-    expect((await readJobs(source, { tab: 'waiting' })).skipsJobs).toBe(false);
-    const query = store.query.bind(store);
-    vi.spyOn(store, 'query').mockImplementation(async function* (table, settings) {
-      for await (const row of query(table, settings)) yield { ...row, dueAt: 1 };
-    });
-
-    expect((await readJobs(source, { tab: 'waiting' })).skipsJobs).toBe(true);
+    const { items, next: after } = await readJobs(source, query);
+    expect([items, after]).toEqual([[], expect.any(String)]);
+    expect(await readJobs(source, { ...query, after })).toMatchObject({ next: undefined });
   });
 
   it('names a malformed job beside the others, and never shows an index that it can’t read as empty', async () => {
@@ -369,10 +351,10 @@ describe('the list of jobs', () => {
     const failed = { kind: 'failed', reason: 'access denied' };
 
     expect(await readJobs(source)).toMatchObject({
-      jobs: { value: [{ key: 'whole' }] },
-      unreadable: [{ id }],
+      items: [{ key: 'whole' }],
+      incomplete: [[expect.stringContaining(`${id} is malformed`)]],
     });
-    expect((await readJobs(denied, { tab: 'failed' })).jobs).toEqual(failed);
+    await expect(readJobs(denied, { status: 'failed' })).rejects.toThrow('access denied');
     expect((await readFailures(denied)).failed).toEqual(failed);
     await expect(search(denied, 'ada')).rejects.toThrow('access denied');
     await expect(readLimits(denied)).rejects.toThrow(failed.reason);
@@ -446,7 +428,10 @@ describe('data that may be personal', () => {
       readJobs(source),
       readGroups(source),
       readLimits(source),
-      previewBulkAction(source, { kind: 'cancel', filters: { status: 'waiting' } }),
+      // A preview follows a click, so it may quote the errors' messages, but nothing else.
+      previewBulkAction(source, { kind: 'cancel', filters: { status: 'waiting' } }).then(
+        ({ quotes, effects, ...rest }) => [rest, effects.filter((each) => !quotes.includes(each))],
+      ),
       ...ids.map((id) => readJob(source, id)),
       ...plans.flatMap((key) => [
         search(source, key),

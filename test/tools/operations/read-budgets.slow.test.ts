@@ -57,7 +57,7 @@ describe('with thousands of jobs, children and jobs in one group', () => {
       overview: [80 + 20 * names, readOverview],
       jobs: [50 + 8 * names, readJobs],
       'older jobs': [50 + 8 * names, (on) => readJobs(on, { after })],
-      'waiting jobs': [50 + 8 * names, (on) => readJobs(on, { tab: 'waiting' })],
+      'waiting jobs': [50 + 8 * names, (on) => readJobs(on, { status: 'waiting' })],
       'jobs of a group': [50 + 8 * names, (on) => readJobs(on, { group: 'ada' })],
       failures: [50 + 8 * names, readFailures],
       groups: [50 + 8 * names, readGroups],

@@ -7,7 +7,7 @@ interface Page {
 }
 
 /**
- * Returns the address of a page, such as `/<token>/jobs?tab=failed`. A link to a page without parameters needs only its
+ * Returns the address of a page, such as `/<token>/jobs?status=failed`. A link to a page without parameters needs only its
  * name.
  */
 export function toAddress({ kind, ...query }: Page): string {

@@ -1,38 +1,176 @@
 // The operations on many jobs. The list and its actions have the same filters.
 
 import * as v from 'valibot';
-import { hours } from '../../../core/time.ts';
-import { readFailures } from '../failures.ts';
+import { fatal } from '../../../core/failures/failure.ts';
+import type { JobId } from '../../../core/ids.ts';
+import type { Instant } from '../../../core/time.ts';
+import { statuses } from '../../../jobs/client/list.ts';
+import { readErrorPage, readQueueFailures } from '../failures.ts';
+import {
+  choiceField,
+  flagField,
+  periodFields,
+  pinTime,
+  reasonField,
+  resolveTime,
+  textField,
+} from '../fields.ts';
+import { formatCount, formatNumber } from '../format.ts';
+import { applyBulkAction, previewBulkAction } from '../jobs/actions/bulk.ts';
+import type { BulkAction, BulkOutcome, SeenJob } from '../jobs/actions/requests.ts';
+import { hasFilter, type JobFilters, retriedStatuses, statusFilters } from '../jobs/filters.ts';
 import { readJobs } from '../jobs/list.ts';
-import { defineView } from '../operation.ts';
+import { isJobId } from '../jobs/rows.ts';
+import { type Call, defineAction, defineList, defineView } from '../operation.ts';
+import type { Source } from '../source.ts';
 
-const optionalText = v.optional(v.string());
+const selector = {
+  name: v.optional(textField({ label: 'Job name', help: 'the name of the jobs' })),
+  status: v.optional(
+    choiceField(statusFilters, {
+      label: 'Status',
+      placeholder: 'STATUS',
+      help: `one of ${statusFilters.join(', ')}`,
+    }),
+  ),
+  error: v.optional(
+    textField({
+      label: 'Error',
+      placeholder: 'ERROR',
+      help: 'only the error with this id, such as TypeError.56f223, or all errors with this name, such as TypeError',
+    }),
+  ),
+  ...periodFields('failed or last changed'),
+  group: v.optional(
+    textField({ label: 'Group', placeholder: 'KEY', help: 'only jobs of this group' }),
+  ),
+};
 
-const jobList = defineView({
+export const jobList = defineList({
   name: 'jobs',
+  command: { name: 'jobs list', arguments: ['name'] },
   refresh: 'list',
-  fields: {
-    tab: v.optional(v.picklist(['all', 'active', 'waiting', 'retrying', 'failed'] as const)),
-    name: optionalText,
-    group: optionalText,
-    error: optionalText,
-    after: optionalText,
-  },
-  read: (source, query) => readJobs(source, query),
+  // An address can hold no number, so the console can't lift the bound on its reads with `limit`.
+  fields: { ...selector, limit: v.optional(v.number()) },
+  read: (source, input) => readJobs(source, { ...input, ...resolvePeriod(source, input) }),
 });
 
-const failures = defineView({
-  name: 'failures',
+const bulkFields = {
+  ...selector,
+  reason: reasonField('your reason, which is saved in the job'),
+  /** The jobs of the preview. The action changes no others. */
+  jobs: v.optional(
+    v.array(
+      v.strictObject({
+        id: v.custom<JobId>((id) => typeof id === 'string' && isJobId(id)),
+        generation: v.number(),
+        status: v.picklist(statuses),
+      }),
+    ),
+  ),
+};
+
+export const retryJobs = defineAction({
+  name: 'jobs/retry',
+  command: { name: 'jobs retry', arguments: ['name'] },
+  isRisky: true,
+  fields: {
+    ...bulkFields,
+    status: v.optional(
+      choiceField(retriedStatuses, {
+        label: 'Status',
+        placeholder: 'STATUS',
+        help: 'failed (the default), or retrying',
+      }),
+    ),
+    includeHandled: flagField({
+      label: 'Include children whose parent may have handled their failure',
+      help: 'also retry children whose parents have continued',
+    }),
+  },
+  preview: (source, input, call) => previewMany(source, { kind: 'retry', ...input }, call),
+  apply: (source, input, call) => applyMany(source, { kind: 'retry', ...input }, call),
+});
+
+export const cancelJobs = defineAction({
+  name: 'jobs/cancel',
+  command: { name: 'jobs cancel', arguments: ['name'] },
+  isRisky: true,
+  fields: bulkFields,
+  preview: (source, input, call) => previewMany(source, { kind: 'cancel', ...input }, call),
+  apply: (source, input, call) => applyMany(source, { kind: 'cancel', ...input }, call),
+});
+
+const failureFields = {
+  name: v.optional(textField({ label: 'Name', help: 'only this job or queue' })),
+  hasMessages: flagField({ label: 'Messages', help: 'include the messages of the errors' }),
+};
+
+const errorList = defineList({
+  name: 'errors',
   refresh: 'costly',
   fields: {
-    name: optionalText,
-    hours: v.optional(v.pipe(v.string(), v.digits(), v.transform(Number))),
-    hasMessages: v.optional(v.literal('true')),
+    ...failureFields,
+    ...periodFields('failed, or began to fail,'),
+    partition: v.picklist(['failed', 'expected', 'retrying']),
   },
-  read(source, { name, hours: period = 24, hasMessages }) {
-    const since = Math.max(0, source.backend.clock.now() - hours(period));
-    return readFailures(source, { name, since, hasMessages: hasMessages === 'true' });
-  },
+  read: (source, input) => readErrorPage(source, { ...input, ...resolvePeriod(source, input) }),
 });
 
-export const jobListOperations = [jobList, failures] as const;
+const queueFailures = defineView({
+  name: 'failures',
+  refresh: 'costly',
+  fields: failureFields,
+  read: readQueueFailures,
+});
+
+export const jobListOperations = [
+  jobList,
+  retryJobs,
+  cancelJobs,
+  errorList,
+  queueFailures,
+] as const;
+
+/** The most rows that the console reads for one action on many jobs. */
+const maxConsoleRows = 10_000;
+
+interface BulkInput extends JobFilters<string>, Omit<BulkAction, 'jobs'> {
+  readonly jobs?: readonly SeenJob[] | undefined;
+}
+
+async function previewMany(source: Source, input: BulkInput, { caller }: Call) {
+  if (!hasFilter(input)) throw fatal('usage-wrong', 'choose a filter, such as a status');
+  const now = source.backend.clock.now();
+  const filters = { ...input, ...resolvePeriod(source, input, now) };
+  const maxRows = caller === 'console' ? maxConsoleRows : undefined;
+  const { jobs, ...preview } = await previewBulkAction(source, { ...input, filters }, maxRows);
+  const period = { since: pinTime(input.since, now), until: pinTime(input.until, now) };
+  return { ...preview, pins: { ...period, jobs: [...jobs] } };
+}
+
+function applyMany(
+  source: Source,
+  { jobs, ...action }: BulkInput,
+  call: Call,
+): Promise<BulkOutcome> {
+  if (jobs === undefined || (call.caller === 'console' && jobs.length > maxConsoleRows))
+    throw fatal('request-invalid', 'the request must have the jobs of its preview');
+  return applyBulkAction(source, { ...action, jobs }, (done) =>
+    call.onProgress?.(`${formatNumber(done)} of ${formatCount(jobs.length, 'job')}`),
+  );
+}
+
+/** @throws Failure `usage-wrong` if the period is empty, which is easy to get wrong with two ages */
+function resolvePeriod(
+  { backend }: Source,
+  period: JobFilters<string>,
+  now: Instant = backend.clock.now(),
+): Record<'since' | 'until', Instant | undefined> {
+  const [since, until] = [resolveTime(period.since, now), resolveTime(period.until, now)];
+  if (since === undefined || until === undefined || since < until) return { since, until };
+  throw fatal(
+    'usage-wrong',
+    `no time is both since ${period.since} and before ${period.until}. Let the period begin earlier than it ends`,
+  );
+}

@@ -58,7 +58,7 @@ async function checkName(source: JobSource, name: string): Promise<readonly Aler
       name,
       title: say`${formatCount(jobs, `unfinished ${name} job`)} can't run, because ${name} is not deployed`,
       detail: say`Add ${code(name)} to this stack's config and deploy it, and ${pickVerb(jobs, 'the job continues', 'the jobs continue')}. If the work is not needed, or belongs to another stack, cancel it in this stack. A job that still counts as running must be cancelled by its key, with ${code('--force')}.${otherList}`,
-      link: { label: 'Show jobs', to: { kind: 'jobs', tab: status, name } },
+      link: { label: 'Show jobs', to: { kind: 'jobs', status, name } },
       command: formatCommand(source, 'jobs list', [name], { status }),
     },
   ];

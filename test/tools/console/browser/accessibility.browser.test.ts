@@ -47,7 +47,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
       'ada@example.com',
     ],
     ['the dialog to submit', 'jobs', 'Submit a job', 'What is missing?'],
-    ['the dialog to retry many', 'jobs?tab=failed', 'Retry all', 'to confirm'],
+    ['the dialog to retry many', 'jobs?status=failed', 'Retry all', 'to confirm'],
   ])('%s', async (_, address, button, text) => {
     const page = await open(scene.writable, address);
     await page.getByRole('button', { name: button }).click();

@@ -52,7 +52,7 @@ it('retries the children of a parent that has continued only if the operator inc
   await page.getByRole('button', { name: 'Retry 2…' }).click();
   await dialog.getByText('This leaves out 1 child job').waitFor();
   await dialog.getByRole('button', { name: 'Retry 1 job' }).waitFor();
-  await dialog.getByLabel('Include children').selectOption('yes');
+  await dialog.getByLabel('Include children').check();
   await dialog.getByRole('button', { name: 'Retry 2 jobs' }).click();
 
   await page.getByText('Retried 2 of 2 jobs.').waitFor();

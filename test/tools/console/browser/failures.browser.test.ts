@@ -61,7 +61,7 @@ describe('after a bad deployment', () => {
     await page.getByText('228 invoice jobs have failed unexpectedly').waitFor();
 
     await page.getByRole('link', { name: 'Show failures' }).click();
-    await page.getByRole('row', { name: /card-declined 4/ }).waitFor();
+    await page.getByRole('row', { name: /card-declined\.\w{6} 4/ }).waitFor();
     expect(await page.getByRole('main').textContent()).not.toContain('has no total');
     await page.getByRole('button', { name: 'Retry 228…' }).click();
     await page.getByLabel('Type 228 to confirm').fill('228');

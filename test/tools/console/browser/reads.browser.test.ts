@@ -30,8 +30,9 @@ describe('with 100,000 jobs in one group, and 100,000 children', () => {
     const budgets: [address: string, route: string, units: number][] = [
       ['overview', 'overview', 50 + 20 * names],
       ['failures', 'failures', 50 + 8 * names],
+      ['failures', 'errors', 50 + 8 * names],
       ['jobs', 'jobs', 50 + 8 * names],
-      ['jobs?tab=waiting', 'jobs', 50 + 8 * names],
+      ['jobs?status=waiting', 'jobs', 50 + 8 * names],
       ['groups', 'groups', 50 + 8 * names],
       ['limits', 'limits', 50 + 8 * names],
       ['queues', 'queues', 50 + 8 * names],

@@ -80,7 +80,7 @@ describe('a deployment on an emulator', () => {
     const keys = ['many-1', 'many-2'];
     for (const key of keys) await payouts.submit(key, {}, { name: 'review', reason: 'time' });
     const page = await openTab();
-    await page.goto(`${payouts.url}jobs?tab=waiting&name=review`);
+    await page.goto(`${payouts.url}jobs?status=waiting&name=review`);
     await page.getByRole('button', { name: 'Cancel all' }).click();
     const confirmation = page.getByLabel('Type 2 to confirm');
     await confirmation.waitFor();
@@ -115,7 +115,7 @@ describe('a deployment on an emulator', () => {
       'overview',
       'failures',
       'jobs',
-      'jobs?tab=failed',
+      'jobs?status=failed',
       `search?text=${seller}`,
       'groups',
       `group?name=seller&key=${seller}`,
@@ -150,7 +150,7 @@ describe('a deployment on an emulator', () => {
     await page.getByRole('dialog').getByText('lanekeeper jobs retry').waitFor();
     const responses = await Promise.all([
       post(payouts.readOnlyUrl, 'actions/job/retry', { job: job.id }),
-      post(payouts.readOnlyUrl, 'actions/jobs', { kind: 'retry', jobs: [job] }),
+      post(payouts.readOnlyUrl, 'actions/jobs/retry', { status: 'failed', jobs: [job] }),
       post(payouts.readOnlyUrl, 'actions/queue', {
         kind: 'purge',
         queue: 'mails',

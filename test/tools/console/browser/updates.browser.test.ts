@@ -86,7 +86,7 @@ describe('the address of a page', () => {
     await page.goto(`${url}jobs`);
 
     await page.getByRole('link', { name: 'Failed' }).click();
-    await page.waitForURL(/tab=failed/);
+    await page.waitForURL(/status=failed/);
     await page.getByLabel('Job name').selectOption('payout');
     await page.waitForURL(/name=payout/);
     await page.reload();

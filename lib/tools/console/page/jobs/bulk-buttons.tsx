@@ -1,47 +1,31 @@
-import type { BulkSelection } from '../../../operations/jobs/actions/requests.ts';
-import type { JobFilters } from '../../../operations/jobs/actions/select.ts';
-import { type Action, createYesOrNoField, type Values } from '../old/action.ts';
-import { ActionButton } from '../old/action-button.tsx';
-import { postOld } from '../old/api.ts';
+import { hasFilter, type JobFilters, retriedStatuses } from '../../../operations/jobs/filters.ts';
+import { ActionButton } from '../actions/action-button.tsx';
 
 interface BulkButtonsProps {
-  readonly filters: JobFilters;
+  readonly filters: JobFilters<string>;
   /** If this is `undefined`, there is no retry button. */
   readonly retryLabel: string | undefined;
   readonly cancelLabel: string;
 }
 
-/** Retries or cancels all jobs that match the filters. */
+/** Retries or cancels all jobs that match the filters. It offers only the actions that jobs of that status allow. */
 export function BulkButtons({ filters, retryLabel, cancelLabel }: BulkButtonsProps) {
-  const create = (kind: BulkSelection['kind']) => () => createBulkAction({ kind, filters });
+  const { name, status, error, since, until, group } = filters;
+  const isFinal = status === 'succeeded' || status === 'cancelled' || status === 'superseded';
+  if (isFinal || !hasFilter(filters)) return null;
+  // Each filter must be a key, even if it isn't set, because the dialog would otherwise ask for it.
+  const request = { name, status, error, since, until, group };
+  const retried = retriedStatuses.find((each) => each === status);
   return (
     <>
-      {retryLabel && (
-        <ActionButton label={retryLabel} alwaysOpensDialog createAction={create('retry')} />
+      {retryLabel && retried === status && (
+        <ActionButton
+          operation="jobs/retry"
+          label={retryLabel}
+          request={{ ...request, status: retried }}
+        />
       )}
-      <ActionButton label={cancelLabel} alwaysOpensDialog createAction={create('cancel')} />
+      <ActionButton operation="jobs/cancel" label={cancelLabel} request={request} />
     </>
   );
-}
-
-/** Each preview is read once, so the action changes only the jobs that the dialog has counted. */
-async function createBulkAction(selection: BulkSelection): Promise<Action> {
-  const readPreview = (includeHandled: boolean) =>
-    postOld('previews/jobs', { ...selection, includeHandled });
-  const usual = await readPreview(false);
-  const withHandled = usual.omitsHandled ? await readPreview(true) : usual;
-  const includesHandled = (values: Values) => values['includeHandled'] === 'yes';
-  const getPreview = (values: Values) => (includesHandled(values) ? withHandled : usual);
-  const label = 'Include children whose parent may have handled their failure';
-  return {
-    label: usual.title,
-    takesReason: true,
-    fields: usual.omitsHandled ? [createYesOrNoField('includeHandled', label)] : [],
-    preview: async (values) => getPreview(values),
-    apply(values, reason) {
-      const { jobs } = getPreview(values);
-      const json = { kind: selection.kind, jobs, reason, includeHandled: includesHandled(values) };
-      return postOld('actions/jobs', json);
-    },
-  };
 }

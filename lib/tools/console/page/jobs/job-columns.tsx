@@ -8,11 +8,10 @@ import { Time } from '../components/time.tsx';
 
 export const jobColumns: readonly Column<JobSummary>[] = [
   { title: 'Key', render: (job) => <JobLink job={job} /> },
-  { title: 'Job', class: 'wide tight', render: ({ name }) => name },
+  { title: 'Job', class: 'tight', render: ({ name }) => name },
   { title: 'Status', class: 'tight', render: (job) => <Status job={job} /> },
   {
     title: 'Group',
-    class: 'wide',
     render: ({ group }) =>
       group && (
         <a class="plain name" href={toAddress({ kind: 'group', ...group })}>
@@ -23,10 +22,9 @@ export const jobColumns: readonly Column<JobSummary>[] = [
   { title: 'What is happening', render: ({ activity }) => <Sentence text={activity} /> },
   {
     title: 'Submitted',
-    class: 'wide',
     render: (job) => <Time time={job.submittedAt} as="distance" />,
   },
-  { title: 'Duration', class: 'wide number', render: (job) => <Duration job={job} /> },
+  { title: 'Duration', class: 'number', render: (job) => <Duration job={job} /> },
 ];
 
 function Duration({ job: { status, submittedAt, changedAt } }: { job: JobSummary }) {
