@@ -1,6 +1,5 @@
 import type { ComponentChildren } from 'preact';
 import { formatNumber } from '../../../operations/format.ts';
-import type { UnreadableJob } from '../../../operations/jobs/views.ts';
 import type { ReadResult } from '../../../operations/read-result.ts';
 import { formatResultCount } from '../format.ts';
 import { Banner } from './banner.tsx';
@@ -42,16 +41,6 @@ export function Unreadable({ subject, reason }: { subject: string; reason: strin
     <Banner tone="amber">
       Could not read {subject}: {reason}
     </Banner>
-  );
-}
-
-export function UnreadableJobs({ jobs }: { jobs: readonly UnreadableJob[] }) {
-  return (
-    <>
-      {jobs.map(({ id, reason }) => (
-        <Unreadable key={id} subject={`the job ${id}`} reason={reason} />
-      ))}
-    </>
   );
 }
 
