@@ -61,6 +61,8 @@ interface FiltersProps<Name extends ReadName> {
   readonly choices?: Partial<Record<keyof Request<Name>, readonly string[]>>;
   /** The fields that the page has fixed, or shows in its own way. */
   readonly omit?: readonly (keyof Request<Name>)[];
+  /** Is called with the values of the fields whenever the user applies them, even if none has changed. */
+  readonly onApply?: (filters: Readonly<Record<string, string | undefined>>) => void;
   readonly children?: ComponentChildren;
 }
 
@@ -69,6 +71,7 @@ export function Filters<Name extends ReadName>({
   list,
   choices,
   omit = [],
+  onApply,
   children,
 }: FiltersProps<Name>) {
   const { route } = useLocation();
@@ -82,13 +85,11 @@ export function Filters<Name extends ReadName>({
   // Apply all fields together, so that none shows a text that the list ignores.
   function apply(form: HTMLFormElement) {
     const data = new FormData(form);
-    route(
-      list.toAddress(
-        Object.fromEntries(
-          fields.map(({ name }) => [name, data.get(name)?.toString() || undefined]),
-        ),
-      ),
+    const filters = Object.fromEntries(
+      fields.map(({ name }) => [name, data.get(name)?.toString() || undefined]),
     );
+    route(list.toAddress(filters));
+    onApply?.(filters);
   }
   return (
     <form
