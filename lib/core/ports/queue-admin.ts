@@ -1,5 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
-import { type Duration, minutes } from '../time.ts';
+import { type Duration, type Instant, minutes } from '../time.ts';
 
 /**
  * What operators do with queues: count messages, take out dead letters, and pause the readers. To send a dead letter
@@ -29,6 +29,11 @@ export interface QueueAdmin {
   listDisabledQueues(): Promise<readonly string[]>;
   /** Lambda takes a while to apply the change. `listMappings` shows when it has. */
   setMappingEnabled(id: string, isEnabled: boolean): Promise<void>;
+  /**
+   * Returns the time of SQS's last response by SQS's own clock, rounded down to a second. Queues in memory don't have
+   * this method, because they use the clock of this machine.
+   */
+  getLastResponseTime?(): Instant | undefined;
 }
 
 export const inspectionTimeout: Duration = minutes(2);

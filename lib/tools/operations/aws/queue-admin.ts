@@ -19,6 +19,7 @@ import {
   type QueueDescription,
 } from '../../../core/ports/queue-admin.ts';
 import { maxMessagesPerRequest } from '../../../core/resources/queue-limits.ts';
+import type { Instant } from '../../../core/time.ts';
 import { explainMissingClients } from '../../optional-clients.ts';
 
 /** The {@link QueueAdmin} for SQS and Lambda. Only the methods for mappings need `@aws-sdk/client-lambda`. */
@@ -27,10 +28,23 @@ export class SqsQueueAdmin implements QueueAdmin {
   readonly #sqs: SQSClient;
   readonly #urls = new Map<string, string>();
   #lambda: LambdaClient | undefined;
+  #lastResponseTime: Instant | undefined;
 
   constructor(connection: Connection = {}) {
     this.#connection = connection;
     this.#sqs = new SQSClient(createClientConfig(connection));
+    this.#sqs.middlewareStack.add((next) => async (args) => {
+      const result = await next(args);
+      const { headers } = result.response as { headers?: Record<string, string> };
+      this.#lastResponseTime = (Date.parse(headers?.['date'] ?? '') || undefined) as
+        | Instant
+        | undefined;
+      return result;
+    });
+  }
+
+  getLastResponseTime(): Instant | undefined {
+    return this.#lastResponseTime;
   }
 
   async describe(queue: string): Promise<QueueDescription> {
