@@ -1,6 +1,7 @@
 import type { SQSRecord } from 'aws-lambda';
 import type { Clock, Random } from '../../core/ports/clock.ts';
 import { durations } from '../../core/resources/timeouts-and-sizes.ts';
+import { deadLetterIdPrefix } from '../../core/stored/message-ids.ts';
 import { addDuration, type Duration, days, type Instant, zero } from '../../core/time.ts';
 import { compareUtf8 } from '../../core/values/compare-utf8.ts';
 import { SortedList } from '../sorted-list.ts';
@@ -23,6 +24,15 @@ export interface MemoryQueueSettings {
   /** The receive that would exceed `maxReceiveCount` moves the message to `deadLetters` instead. */
   readonly redrive?: { readonly deadLetters: MemoryQueue; readonly maxReceiveCount: number };
 }
+
+/** A message that has left its queue. */
+interface FinishedMessage {
+  readonly message: Readonly<StoredMessage>;
+  readonly finishedAt: Instant;
+  readonly isDeadLetter: boolean;
+}
+
+const maxFinished = 10;
 
 /** The longest retention that SQS allows. */
 const retention = days(14);
@@ -49,6 +59,9 @@ export class MemoryQueue {
   readonly #listeners = new Set<() => void>();
   /** An alarm (a timer) notifies the listeners when a message becomes visible. These cancel it, by message id. */
   readonly #cancelAlarms = new Map<string, () => void>();
+  readonly #finished: FinishedMessage[] = [];
+  /** In a dead-letter queue, the deduplication ids of the dead letters whose original messages aren't deleted yet. */
+  readonly #newDeadLetters = new Set<string>();
   #lastSequence = 0;
   #isPaused = false;
   /** No message's retention began before this time, so most receives can skip the search for expired messages. */
@@ -71,6 +84,7 @@ export class MemoryQueue {
    */
   send(message: MessageInput): { readonly messageId: string } {
     validateMessage(message, this.isFifo);
+    if (message.dedupId.startsWith(deadLetterIdPrefix)) this.#newDeadLetters.add(message.dedupId);
     const originalId = this.#deduplication.findOriginal(message);
     if (originalId !== undefined) return { messageId: originalId };
     const { clock, random } = this.#settings;
@@ -101,7 +115,12 @@ export class MemoryQueue {
   delete(receiptHandle: string): 'deleted' | 'expired' {
     const message = this.#findByHandle(receiptHandle);
     if (message === undefined || (this.isFifo && this.#isVisible(message))) return 'expired';
-    this.remove(message.id);
+    // A handler that gives up on a message sends a dead letter first, and then lets the message be deleted.
+    const deadLetters = this.#settings.redrive?.deadLetters;
+    const isDeadLetter = deadLetters
+      ? deadLetters.#newDeadLetters.delete(deadLetterIdPrefix + message.id)
+      : false;
+    this.#finish(message, isDeadLetter);
     this.#notifyListeners();
     return 'deleted';
   }
@@ -145,6 +164,11 @@ export class MemoryQueue {
   messages(): readonly Readonly<StoredMessage>[] {
     this.#removeExpired();
     return [...this.#messages.values()];
+  }
+
+  /** Returns the last ten messages that were deleted or became dead letters, newest first, for the console of `dev`. */
+  listFinished(): readonly FinishedMessage[] {
+    return this.#finished.toReversed();
   }
 
   peek(id: string): Readonly<StoredMessage> | undefined {
@@ -200,6 +224,12 @@ export class MemoryQueue {
     this.#notifyListeners();
   }
 
+  #finish(message: StoredMessage, isDeadLetter: boolean): void {
+    this.remove(message.id);
+    this.#finished.push({ message, finishedAt: this.#settings.clock.now(), isDeadLetter });
+    if (this.#finished.length > maxFinished) this.#finished.shift();
+  }
+
   /** In a standard queue, each message is a group of its own, so that none blocks another. */
   #getGroupKey({ group, id }: StoredMessage): string {
     return this.isFifo ? group : id;
@@ -240,7 +270,7 @@ export class MemoryQueue {
       const message = group.get(messages.length);
       if (message === undefined || !this.#isVisible(message)) break;
       if (redrive !== undefined && message.receiveCount >= redrive.maxReceiveCount) {
-        this.remove(message.id);
+        this.#finish(message, true);
         redrive.deadLetters.acceptRedrive(message);
       } else {
         this.#markInFlight(message, timeout);
