@@ -87,7 +87,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
     'search?text=a',
   ];
   for (const page of [...pages, ...details]) await call(`/${page}`);
-  await call('/dead-letters', { queue: 'mails' });
+  await call('/dead-letters?queue=mails');
   const [{ message }] = (await call('/group?name=mails&key=B')).data.causes;
   const error = await call(`/message-error?queue=mails&id=${message.id}`);
   expect(error.data).toMatchObject({ failure: { message: 'try later' } });
@@ -98,7 +98,9 @@ it("allows the calls of the console's pages and actions in the operator's polici
   for (const path of ['previews', 'actions']) await call(`/${path}/events/resend`, {});
   for (const path of ['previews', 'actions'])
     await call(`/${path}/events/replay`, { name: next.id });
-  await act('queue', { kind: 'redrive', queue: 'mails', until: Number.MAX_SAFE_INTEGER });
+  await call('/previews/dead-letters/redrive', { queue: 'mails' });
+  await call('/actions/dead-letters/redrive', { queue: 'mails' });
+  await call('/actions/queue/send', { queue: 'mails', group: 'C', body: '3' });
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
   await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });
 

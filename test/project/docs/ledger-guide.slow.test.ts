@@ -9,8 +9,8 @@ import {
   type Table,
 } from '../../../lib/index.ts';
 import { type LocalEnvironment, simulate, startLocal } from '../../../lib/local/index.ts';
-import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { startLocalSource } from '../../support/local-source.ts';
+import { removeLetters } from '../../tools/operations/dead-letter-calls.ts';
 import { type Edit, loadExample } from './examples.ts';
 
 type Service = { webhooks: Queue; signUps: Queue; accounts: Table; ledger: Table };
@@ -39,11 +39,7 @@ function startService({ webhooks, signUps, ...tables } = loadService()) {
     signUp: () => sendTo(signUps, [{ ...ada, name: 'Ada' }]),
     send: (...events: readonly Json[]) => sendTo(webhooks, events),
     async redrive() {
-      await applyQueueAction(source, {
-        kind: 'redrive',
-        queue: 'webhooks',
-        until: local.clock.now(),
-      });
+      await removeLetters(source, { kind: 'redrive', queue: 'webhooks' });
       await local.runUntilIdle();
     },
     listDeadLetters: () => local.queue(webhooks).deadLetters(),

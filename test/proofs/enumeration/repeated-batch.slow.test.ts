@@ -176,6 +176,10 @@ async function followRunbook(
   expect(account, title).toEqual(applyInOrder(newAccount, done).account);
 
   if (deadLetters.isEmpty()) return;
-  await removeDeadLetters(source, 'redrive', { queue: 'changes', limit: 10 });
+  await removeDeadLetters(
+    source,
+    { kind: 'redrive', queue: 'changes', limit: 10 },
+    { caller: 'script' },
+  );
   expect(await settle(), title).toEqual(applyInOrder(account, dead).account);
 }

@@ -1,11 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { defineJob, defineQueue, hours, minutes, permanent } from '../../../lib/index.ts';
-import { previewQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
-import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
 import { createCli } from '../../support/cli.ts';
+import { listLetters, previewLetters } from '../operations/dead-letter-calls.ts';
 import { startOperator } from './on-call.ts';
 
 const warning = /has not finished submitting a list of jobs\. .*#a-list-of-jobs-stops-halfway/;
@@ -155,11 +154,11 @@ describe('a message whose handler submits a list', () => {
     });
 
     it('has a warning as a dead letter, in the console too', async () => {
-      const { source, local } = await fail(obstacle, 'dead-letter');
-      const purge = { kind: 'purge', queue: 'runs', until: local.clock.now() } as const;
+      const { source } = await fail(obstacle, 'dead-letter');
+      const purge = { kind: 'purge', queue: 'runs' } as const;
 
-      const { value: letters } = await listDeadLetters(source, 'runs');
-      const { effects } = await previewQueueAction(source, purge);
+      const { items: letters } = await listLetters(source, 'runs');
+      const { effects } = await previewLetters(source, purge);
 
       expect(formatText(letters[0]?.warning ?? [])).toMatch(warning);
       expect(formatText(effects[0] ?? [])).toMatch(warning);
@@ -178,7 +177,7 @@ describe('a message whose handler submits a list', () => {
     await operator.local.queue(runs).send('may', { group: 'ada' });
     await operator.settle();
 
-    const { value: letters } = await listDeadLetters(operator.source, 'runs');
+    const { items: letters } = await listLetters(operator.source, 'runs');
 
     expect(letters).toMatchObject([
       { warning: undefined, reason: expect.stringContaining('#a-list-of-jobs-stops-halfway') },

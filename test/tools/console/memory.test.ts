@@ -7,8 +7,8 @@ import {
   deltaProjection,
   seconds,
 } from '../../../lib/index.ts';
-import { listWaitingMessages } from '../../../lib/tools/operations/memory.ts';
 import { listTableRows } from '../../../lib/tools/operations/table-rows.ts';
+import { listWaitingMessages } from '../../../lib/tools/operations/queues/waiting-messages.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
 describe('the console of services in memory', () => {
@@ -24,10 +24,11 @@ describe('the console of services in memory', () => {
       await local.queue(payments).send({ id: `payment-${index + 1}` }, { group });
     await local.clock.advance(seconds(1));
 
-    const [waiting] = listWaitingMessages(started.dev.memory, local.clock.now());
+    const source = { ...started.source, memory: started.dev.memory };
+    const { items } = await listWaitingMessages(source, { queue: 'payments' });
 
-    expect(waiting?.groups.map(({ group }) => group)).toEqual(['Lisbon', 'Osaka']);
-    expect(waiting?.groups[0]?.messages).toMatchObject([
+    expect(items.map(({ messages }) => messages[0]?.group)).toEqual(['Lisbon', 'Osaka']);
+    expect(items[0]?.messages).toMatchObject([
       { label: 'payment-1', isInFlight: true },
       { label: 'payment-3', isInFlight: false },
       { label: 'payment-5', isInFlight: false },

@@ -183,7 +183,7 @@ describe('what only the console of lanekeeper dev can do', () => {
       download: (key = files[0]?.key ?? '') =>
         fetch(`${server.url}api/dev/file?${new URLSearchParams({ key })}`),
       send: (message: object) =>
-        postAsPage(server.url, 'dev/message', {
+        postAsPage(server.url, 'actions/queue/send', {
           queue: 'orders',
           group: 'A',
           body: 'a',
@@ -228,10 +228,10 @@ describe('what only the console of lanekeeper dev can do', () => {
     expect(await listReceived()).toEqual(['a', 'a']);
   });
 
-  it('does not exist on a deployment, even with --write', async () => {
+  it('sends a message to a deployment with --write too, but serves none of its files', async () => {
     const { send, download, listReceived } = await start('deployment');
 
-    expect([(await send({})).status, (await download()).status]).toEqual([404, 404]);
-    expect(await listReceived()).toEqual([]);
+    expect([(await send({})).status, (await download()).status]).toEqual([200, 404]);
+    expect(await listReceived()).toEqual(['a']);
   });
 });

@@ -1,14 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { fifoHandler, hours } from '../../../lib/index.ts';
-import {
-  applyQueueAction,
-  previewQueueAction,
-} from '../../../lib/tools/operations/queues/actions.ts';
-import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
-import { removeDeadLetters } from '../../../lib/tools/operations/queues/redrive.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
 import { createCli, splitLines } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
+import { listLetters, previewLetters, removeLetters } from './dead-letter-calls.ts';
 import { shareDeadLetterQueue, startShop } from './queue-shop.ts';
 
 type Shop = ReturnType<typeof startShop>;
@@ -20,18 +15,18 @@ const listBodies = ({ local }: Shop) =>
     .map(({ body }) => JSON.parse(body));
 
 const redriveAll = ({ local }: Shop) =>
-  ({ kind: 'redrive', queue: 'mails', until: local.clock.now() }) as const;
+  ({ kind: 'redrive', queue: 'mails', askedAt: local.clock.now() }) as const;
 
 describe('the list of dead letters', () => {
   it('can be read again at once, and is cut off if SQS holds some back', async () => {
     await using shop = startShop();
     await shop.fail('mails', ...Array.from({ length: 11 }, (_, i) => `A${i}`));
 
-    const first = await listDeadLetters(shop.source, 'mails');
+    const first = await listLetters(shop.source, 'mails');
 
-    expect([first.kind, first.value.length]).toEqual(['cut-off', 10]);
-    expect(first.value[0]).toMatchObject({ groupId: 'A', error: 'bad', body: '"A0"' });
-    expect(await listDeadLetters(shop.source, 'mails')).toEqual(first);
+    expect([first.incomplete.length, first.items.length]).toEqual([1, 10]);
+    expect(first.items[0]).toMatchObject({ groupId: 'A', error: 'bad', body: '"A0"' });
+    expect(await listLetters(shop.source, 'mails')).toEqual(first);
   });
 });
 
@@ -40,9 +35,8 @@ describe('a redrive', () => {
     await using shop = startShop();
     await shop.fail('mails', 'A1');
 
-    expect(await previewQueueAction(shop.source, redriveAll(shop))).toMatchObject({
+    expect(await previewLetters(shop.source, redriveAll(shop))).toMatchObject({
       isPossible: true,
-      command: 'lanekeeper dead-letters redrive mails --limit 1000 --stack shop',
     });
     const { deadLetters } = shop.parts.queueWorkers.get('mails.fifo') ?? {};
     expect(deadLetters?.messages()).toMatchObject([{ receiveCount: 0 }]);
@@ -54,10 +48,10 @@ describe('a redrive', () => {
     const action = redriveAll(shop);
     await shop.work();
 
-    await applyQueueAction(shop.source, action);
+    await removeLetters(shop.source, action);
     await shop.work();
 
-    expect(await applyQueueAction(shop.source, action)).toMatchObject({ kind: 'unchanged' });
+    expect(await removeLetters(shop.source, action)).toMatchObject({ kind: 'unchanged' });
     expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1'], ['A1']]);
   });
 
@@ -66,9 +60,9 @@ describe('a redrive', () => {
     const action = redriveAll(shop);
     await shop.work();
     await shop.fail('mails', 'A1');
-    const id = (await listDeadLetters(shop.source, 'mails')).value[0]?.id;
+    const id = (await listLetters(shop.source, 'mails')).items[0]?.id;
 
-    expect(await applyQueueAction(shop.source, { ...action, id })).toMatchObject({ kind: 'done' });
+    expect(await removeLetters(shop.source, { ...action, id })).toMatchObject({ kind: 'done' });
   });
 
   it('causes no duplicate if it is repeated after its delete has failed', async () => {
@@ -78,8 +72,8 @@ describe('a redrive', () => {
     const action = redriveAll(shop);
     const queues = { ...shop.source.queues, delete: () => Promise.reject(new Error('reset')) };
 
-    await expect(applyQueueAction({ ...shop.source, queues }, action)).rejects.toThrow('reset');
-    await applyQueueAction(shop.source, action);
+    await expect(removeLetters({ ...shop.source, queues }, action)).rejects.toThrow('reset');
+    await removeLetters(shop.source, action);
     await shop.work();
 
     expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1'], []]);
@@ -104,30 +98,25 @@ describe('a redrive', () => {
       });
     }
 
-    const removal = await removeDeadLetters(shop.source, 'redrive', { queue: 'mails', limit: 100 });
+    const removal = await removeLetters(shop.source, redriveAll(shop));
     await shop.work();
 
-    expect(removal).toEqual({
-      count: 4,
-      matched: 4,
-      passedOver: 0,
-      unseen: 0,
-      undated: 0,
-      otherQueues: new Set(),
-      copies: 1,
-    });
+    expect(removal.message).toEqual([
+      'Sent back 4 dead letters as 3 messages, because the others were copies.',
+    ]);
     expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1', 'A2'], []]);
   });
 
   it('says so if dead letters that stay have hidden others from it', async () => {
     await using shop = startShop();
     await shop.fail('mails', ...Array.from({ length: 11 }, (_, i) => `A${i}`));
-    const selection = { queue: 'mails', error: 'other', limit: 100 };
 
-    expect(await removeDeadLetters(shop.source, 'redrive', selection)).toMatchObject({
-      passedOver: 10,
-      stop: 'hidden',
-    });
+    expect(await removeLetters(shop.source, { ...redriveAll(shop), error: 'other' })).toMatchObject(
+      {
+        kind: 'unchanged',
+        message: [expect.stringContaining('SQS did not return them all, so more may match')],
+      },
+    );
   });
 
   it('keeps a dead letter that its queue does not accept', async () => {
@@ -136,7 +125,7 @@ describe('a redrive', () => {
     const sender = { ...shop.source.backend.sender, send: async () => [] };
     const source = { ...shop.source, backend: { ...shop.source.backend, sender } };
 
-    await expect(applyQueueAction(source, redriveAll(shop))).rejects.toMatchObject({
+    await expect(removeLetters(source, redriveAll(shop))).rejects.toMatchObject({
       code: 'redrive-unsent',
     });
     expect(listBodies(shop)).toEqual(['A1']);
@@ -149,7 +138,7 @@ describe('a redrive', () => {
     const traceHeader = `${trace};Lineage=43e12f0f:16`;
     deadLetters?.send({ body: '"A1"', group: 'A', dedupId: '1', traceHeader });
 
-    await applyQueueAction(shop.source, redriveAll(shop));
+    await removeLetters(shop.source, redriveAll(shop));
 
     expect(queue?.messages()).toMatchObject([{ traceHeader: trace }]);
   });
@@ -160,13 +149,13 @@ describe('a purge', () => {
     await using shop = startShop();
     await shop.fail('mails', 'A1', 'A2', 'A3');
     const action = { ...redriveAll(shop), kind: 'purge' } as const;
-    const id = (await listDeadLetters(shop.source, 'mails')).value[1]?.id;
+    const id = (await listLetters(shop.source, 'mails')).items[1]?.id;
     await shop.work();
     await shop.fail('mails', 'B1');
 
-    await applyQueueAction(shop.source, { ...action, id });
+    await removeLetters(shop.source, { ...action, id });
     expect(listBodies(shop)).toEqual(['A1', 'A3', 'B1']);
-    await applyQueueAction(shop.source, action);
+    await removeLetters(shop.source, action);
     expect(listBodies(shop)).toEqual(['B1']);
   });
 
@@ -199,11 +188,11 @@ describe('the dead letters of another queue', () => {
     await shop.fail('mails', 'A1', 'A2', 'A3');
     const source = shareDeadLetterQueue(shop.source, 'A2');
 
-    const first = await applyQueueAction(source, { ...redriveAll(shop), kind });
-    const second = await applyQueueAction(source, { ...redriveAll(shop), kind });
+    const first = await removeLetters(source, { ...redriveAll(shop), kind });
+    const second = await removeLetters(source, { ...redriveAll(shop), kind });
 
     expect(first.message).toEqual([`${verb} 2 dead letters. ${note}`]);
-    expect(second).toEqual({ kind: 'unchanged', message: [expect.stringContaining(note)] });
+    expect(second).toMatchObject({ kind: 'unchanged', message: [expect.stringContaining(note)] });
     expect(listBodies(shop)).toEqual(['A2']);
   });
 
@@ -220,7 +209,7 @@ describe('the dead letters of another queue', () => {
       });
       const source = { ...shop.source, queues: { ...queues, describe: describeShared } };
 
-      const { message } = await applyQueueAction(source, {
+      const { message } = await removeLetters(source, {
         ...redriveAll(shop),
         kind,
         queue: 'webhooks',
@@ -235,9 +224,9 @@ describe('the dead letters of another queue', () => {
     await using shop = startShop();
     await shop.fail('mails', 'A1', 'A2');
 
-    const list = await listDeadLetters(shareDeadLetterQueue(shop.source, 'A1'), 'mails');
+    const list = await listLetters(shareDeadLetterQueue(shop.source, 'A1'), 'mails');
 
-    expect(list).toMatchObject({ kind: 'read', value: [{ body: '"A2"' }], note });
+    expect(list).toMatchObject({ incomplete: [], items: [{ body: '"A2"' }], note: [note] });
   });
 
   it('can hide those behind them in their group, and the command then says that more may match', async () => {
@@ -284,7 +273,7 @@ describe('a preview for 14 dead letters of one group, of which SQS shows ten', (
     await shop.fail('mails', ...bodies);
     await shop.source.queues.receive('mails-dead.fifo');
 
-    const { effects } = await previewQueueAction(shop.source, {
+    const { effects } = await previewLetters(shop.source, {
       ...redriveAll(shop),
       kind: 'purge',
     });

@@ -14,9 +14,9 @@ import { crashWorker } from '../../../lib/local/index.ts';
 import { VirtualClock } from '../../../lib/local/time/virtual-clock.ts';
 import { readGroup } from '../../../lib/tools/operations/groups-and-limits/groups.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
-import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
 import { createCli, parseJsonLines } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
+import { listLetters } from './dead-letter-calls.ts';
 import { denyReads } from './project.ts';
 
 function readAddress(): never {
@@ -134,7 +134,7 @@ describe('a failing message', () => {
     expect(stdout).toMatch(new RegExp(`\nrequest id +${crashedIn[2]}\n`));
     expect(status.stdout).toMatch(/\np-9 +crashed .* the process crashed/);
     expect(crashedIn).toHaveLength(4);
-    expect((await listDeadLetters(source, 'scans')).value).toMatchObject([{ error: 'skipped' }]);
+    expect((await listLetters(source, 'scans')).items).toMatchObject([{ error: 'skipped' }]);
   });
 
   it('is not ruled out for a group without a recorded failure', async () => {
@@ -269,7 +269,7 @@ describe('a dead letter', () => {
     const { local, source, send, lanekeeper } = await startParcels();
     await send('scans');
     await local.clock.advance(hours(1));
-    const [letter] = (await listDeadLetters(source, 'scans')).value;
+    const [letter] = (await listLetters(source, 'scans')).items;
 
     const list = await lanekeeper('dead-letters list scans');
     const json = await lanekeeper('dead-letters list scans --json');
@@ -289,7 +289,7 @@ describe('a dead letter', () => {
     const failing = await lanekeeper('groups show scans p-9 --json');
     await local.clock.advance(hours(2));
 
-    const [letter] = (await listDeadLetters(source, 'scans')).value;
+    const [letter] = (await listLetters(source, 'scans')).items;
     const list = await lanekeeper(`dead-letters list scans --error ${error} --id ${letter?.id}`);
 
     expect(parseJsonLines(failing.stdout)).toMatchObject([{ error }]);
@@ -308,7 +308,7 @@ describe('a dead letter', () => {
     if (error === 'skipped') await lanekeeper('groups skip scans p-9 --yes');
     await local.clock.advance(hours(1));
 
-    expect((await listDeadLetters(source, 'scans')).value).toMatchObject([
+    expect((await listLetters(source, 'scans')).items).toMatchObject([
       { error, requestId: requestIds.get('scans') ?? 'none' },
     ]);
   });

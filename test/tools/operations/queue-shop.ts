@@ -30,7 +30,7 @@ export function startShop() {
     jobs: [report],
     queues: [define('webhooks'), define('mails')],
   };
-  const { local, parts, source: ofDev } = startLocalSource(config);
+  const { local, parts, source: ofDev, dev } = startLocalSource(config);
   const source: Source = {
     ...ofDev,
     kind: 'deployment',
@@ -55,6 +55,7 @@ export function startShop() {
     local,
     parts,
     source,
+    memory: dev.memory,
     bad,
     runs,
     work,

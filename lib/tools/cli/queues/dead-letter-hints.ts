@@ -1,8 +1,8 @@
 // Suggests the commands that follow `lanekeeper dead-letters list`.
 
-import { formatIsoTime, type Instant } from '../../../core/time.ts';
 import { formatCommand } from '../../operations/action.ts';
-import type { DeadLetterSelection } from '../../operations/queues/dead-letters.ts';
+import { pinTime } from '../../operations/fields.ts';
+import type { DeadLetterFilters } from '../../operations/queues/dead-letters.ts';
 import type { Source } from '../../operations/source.ts';
 import type { Hint } from '../hints.ts';
 
@@ -23,25 +23,30 @@ interface ListedDeadLetter {
  */
 export function suggestRepair(
   source: Source,
-  { queue, id, group, error, since, until }: DeadLetterSelection,
+  { queue, id, group, error, since, until }: DeadLetterFilters,
   letters: readonly ListedDeadLetter[],
 ): readonly Hint[] {
   const [first] = letters;
   if (first === undefined) return [];
   const format = (verb: string, filters: Filters) =>
     formatCommand(source, `dead-letters ${verb}`, [queue], filters);
+  const now = source.backend.clock.now();
   const subject = id === undefined ? 'all matching dead letters' : 'the dead letter';
   const redrive = {
     text: `${warnOfInvalidBodies(letters)}To send ${subject} back after you have fixed the cause:`,
-    command: format('redrive', { id, group, error, since: toIso(since), until: toIso(until) }),
+    command: format('redrive', {
+      id,
+      group,
+      error,
+      since: pinTime(since, now),
+      until: pinTime(until, now),
+    }),
   };
   if (id !== undefined)
     return [redrive, { text: 'To delete the dead letter:', command: format('purge', { id }) }];
   const show = format('list', { id: first.id });
   return [{ text: 'To see a dead letter with its body:', command: show }, redrive];
 }
-
-const toIso = (time?: number) => (time === undefined ? undefined : formatIsoTime(time as Instant));
 
 /** Returns a sentence that ends with a space, or an empty string. */
 function warnOfInvalidBodies(letters: readonly ListedDeadLetter[]): string {

@@ -1,29 +1,68 @@
 // The operations on queues.
 
 import * as v from 'valibot';
-import { textField } from '../fields.ts';
-import { defineAction, defineView } from '../operation.ts';
-import { listDeadLetters } from '../queues/dead-letters.ts';
+import { bodyField, textField } from '../fields.ts';
+import { defineAction, defineList, defineView } from '../operation.ts';
 import { applyPauseAction, previewPauseAction } from '../queues/pause.ts';
-import { readQueue, readQueues } from '../queues/queues.ts';
+import { listQueues, readQueue } from '../queues/queues.ts';
+import { previewSending, sendMessage } from '../queues/send.ts';
 import type { PauseAction } from '../queues/views.ts';
+import { listWaitingMessages } from '../queues/waiting-messages.ts';
 
-const queueField = textField({ label: 'Queue', help: 'a job, a queue or a consumer' });
+export const queueField = textField({ label: 'Queue', help: 'a job, a queue or a consumer' });
 
-const queues = defineView({ name: 'queues', refresh: 'list', fields: {}, read: readQueues });
+export const groupFilter = v.optional(
+  textField({ label: 'Group', placeholder: 'KEY', help: 'only messages of this group' }),
+);
+
+const queues = defineList({
+  name: 'queues',
+  refresh: 'list',
+  fields: {
+    name: v.optional(
+      textField({ label: 'Name contains', help: 'a part of the name of a queue or its job' }),
+    ),
+  },
+  read: listQueues,
+});
 
 const queue = defineView({
   name: 'queue',
   refresh: 'list',
-  fields: { name: v.string() },
+  fields: { name: queueField },
   read: (source, { name }) => readQueue(source, name),
 });
 
-const deadLetters = defineView({
-  name: 'dead-letters',
-  refresh: 'never',
-  fields: { queue: queueField },
-  read: (source, { queue }) => listDeadLetters(source, queue),
+const messages = defineList({
+  name: 'messages',
+  refresh: 'list',
+  fields: { queue: queueField, group: groupFilter },
+  read: listWaitingMessages,
+});
+
+export const sendToQueue = defineAction({
+  name: 'queue/send',
+  command: { name: 'queues send', arguments: ['queue', 'body'] },
+  fields: {
+    queue: queueField,
+    group: v.optional(
+      textField({
+        label: 'Group',
+        placeholder: 'KEY',
+        help: 'the message group, which a FIFO queue requires',
+      }),
+    ),
+    body: bodyField({ label: 'Body', help: 'the message' }),
+    id: v.optional(
+      textField({
+        label: 'Deduplication id (optional)',
+        placeholder: 'ID',
+        help: 'the deduplication id for a FIFO queue (default: a new one)',
+      }),
+    ),
+  },
+  preview: previewSending,
+  apply: sendMessage,
 });
 
 export const pauseQueue = definePauseAction('pause');
@@ -39,4 +78,11 @@ function definePauseAction<Kind extends PauseAction['kind']>(kind: Kind) {
   });
 }
 
-export const queueOperations = [queues, queue, deadLetters, pauseQueue, resumeQueue] as const;
+export const queueOperations = [
+  queues,
+  queue,
+  messages,
+  sendToQueue,
+  pauseQueue,
+  resumeQueue,
+] as const;

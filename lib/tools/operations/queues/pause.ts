@@ -3,8 +3,9 @@ import type { ActionOutcome } from '../action.ts';
 import { formatCount } from '../format.ts';
 import type { ActionPreview } from '../operation.ts';
 import type { Source } from '../source.ts';
-import { code, listParts, say, type Text } from '../text.ts';
+import { code, joinSentences, listParts, say, type Text } from '../text.ts';
 import { findQueue } from './find-queue.ts';
+import { addProgress } from './halfway.ts';
 import type { PauseAction } from './views.ts';
 
 /** The states through which Lambda takes a mapping. */
@@ -12,6 +13,8 @@ export const mappingStates = {
   pause: { pending: 'Disabling', final: 'Disabled' },
   resume: { pending: 'Enabling', final: 'Enabled' },
 } as const;
+
+const readers = { deployment: 'Lambda', dev: 'lanekeeper dev' } as const;
 
 export async function previewPauseAction(
   source: Source,
@@ -23,8 +26,10 @@ export async function previewPauseAction(
   const messages = `about ${formatCount(waiting, 'waiting message')}`;
   const effects =
     kind === 'pause'
-      ? listPauseEffects(queue, messages)
-      : [say`Lambda starts reading the queue ${queue.name} again, which has ${messages}.`];
+      ? listPauseEffects(source, queue, messages)
+      : [
+          say`${readers[source.kind]} starts reading the queue ${queue.name} again, which has ${messages}.`,
+        ];
   if (queue.jobs.length > 1)
     effects.push(say`The queue is shared, so this affects ${listParts(queue.jobs.map(code))}.`);
   return {
@@ -36,14 +41,14 @@ export async function previewPauseAction(
   };
 }
 
-function listPauseEffects({ name, kind }: CatalogQueue, messages: string): Text[] {
+function listPauseEffects(source: Source, { name, kind }: CatalogQueue, messages: string): Text[] {
   const warning =
     kind === 'job'
       ? say`If the paused jobs have started children, those keep running, unless you pause their queues too.`
       : say`SQS deletes a waiting message after 14 days at most, so resume the queue before then.`;
   return [
     warning,
-    say`Lambda stops reading the queue ${name} until you resume it, but invocations that are already running finish.`,
+    say`${readers[source.kind]} stops reading the queue ${name} until you resume it, but invocations that are already running finish.`,
     say`The queue has ${messages}. Waiting doesn't use up any attempts.`,
   ];
 }
@@ -55,12 +60,22 @@ export async function applyPauseAction(
 ): Promise<ActionOutcome> {
   const { queue, updates, obstacle } = await planChange(source, action);
   if (obstacle !== undefined) return obstacle;
-  for (const { id } of updates) await source.queues.setMappingEnabled(id, action.kind === 'resume');
+  for (const [done, { id }] of updates.entries())
+    await source.queues.setMappingEnabled(id, action.kind === 'resume').catch((error: unknown) => {
+      if (done === 0) throw error;
+      throw addProgress(
+        error,
+        `${done} of the queue's ${updates.length} event source mappings had been changed`,
+      );
+    });
   const shared = queue.jobs.length > 1 && `, which ${queue.jobs.join(' and ')} share`;
-  return {
-    kind: 'done',
-    message: say`Sent a request to ${action.kind} the queue ${queue.name}${shared}.`,
-  };
+  // Under `dev`, the console pauses a queue without showing the preview, which has this warning too.
+  const warning =
+    action.kind === 'pause' &&
+    source.kind === 'dev' &&
+    say`A batch that is already running will finish, so its messages can still be processed.`;
+  const sent = say`Sent a request to ${action.kind} the queue ${queue.name}${shared}.`;
+  return { kind: 'done', message: joinSentences(sent, warning) };
 }
 
 async function planChange(source: Source, { kind, queue: name }: PauseAction) {

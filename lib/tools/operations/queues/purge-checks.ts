@@ -4,12 +4,15 @@
  */
 
 import { fatal } from '../../../core/failures/failure.ts';
+import { seconds } from '../../../core/time.ts';
 import { isQueueOrConsumer } from '../catalog.ts';
 import { formatCount } from '../format.ts';
+import type { Call } from '../operation.ts';
 import type { Source } from '../source.ts';
 import { joinSentences, say, type Text } from '../text.ts';
 import { warnOfUnfinishedList } from '../unfinished-lists.ts';
 import {
+  createBound,
   type DeadLetterSelection,
   selectsByFailureTime,
   visitDeadLetters,
@@ -29,6 +32,7 @@ const maxInspected = 1_000;
 export async function inspectBeforePurge(
   source: Source,
   selection: DeadLetterSelection,
+  call: Call,
 ): Promise<Text | undefined> {
   // Only the handlers of queues and consumers record an unfinished list.
   const mayHaveLists = isQueueOrConsumer(await findQueue(source, selection.queue));
@@ -38,6 +42,7 @@ export async function inspectBeforePurge(
     source,
     { ...selection, limit: Math.min(selection.limit, maxInspected) },
     {
+      bound: createBound(source, call, seconds(20)),
       async visit(letter) {
         requireKnownAge(letter, selection, 0);
         letters.push({ id: letter.id, hasUnfinishedList: letter.hasUnfinishedList });

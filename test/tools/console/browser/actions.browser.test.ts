@@ -3,6 +3,7 @@
 import { type Duration, minutes, seconds } from 'lanekeeper';
 import { describe, it, onTestFinished } from 'vitest';
 import { createJobId } from '../../../../lib/core/stored/job-keys.ts';
+import { withoutSleep } from '../../operations/dead-letter-calls.ts';
 import { shareDeadLetterQueue, startShop } from '../../operations/queue-shop.ts';
 import { serve, useBrowser } from './open-console.ts';
 import { sceneAddresses, startScene } from './scene.ts';
@@ -60,7 +61,7 @@ describe('on a deployment with --write', () => {
   it("says that it leaves another queue's dead letters alone, in the list, the dialog and the result", async () => {
     await using shop = startShop();
     await shop.fail('mails', 'A1', 'A2', 'B1');
-    const source = shareDeadLetterQueue(shop.source, 'B1');
+    const source = shareDeadLetterQueue(withoutSleep(shop.source), 'B1');
     const url = await serve({ getSource: () => source, canWrite: true });
     const page = await openTab();
     await page.goto(url + sceneAddresses['dead-letters']);

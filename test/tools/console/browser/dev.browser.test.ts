@@ -44,7 +44,6 @@ describe('the button that sends a message', () => {
     await dialog.getByLabel('Body').fill('{"id": 7}');
 
     await dialog.getByLabel('Group').fill('');
-    await dialog.getByRole('button', { name: 'Send' }).click();
     await dialog.getByRole('alert').getByText('group').waitFor();
     await dialog.getByLabel('Group').fill('Quito');
     await dialog.getByRole('button', { name: 'Send' }).click();
@@ -91,12 +90,21 @@ describe('the button that sends a message', () => {
     expect(await openDialog()).toEqual(['console', '{}']);
   });
 
-  it('is missing on a deployment', async () => {
-    const page = await open(toDeployment(startWithQueue(true).dev), 'queue?name=orders');
+  it('sends to a deployment too, where it suggests no message', async () => {
+    const { local, dev, received } = startWithQueue(true);
+    const page = await open(toDeployment(dev), 'queue?name=orders');
+    await page.getByRole('button', { name: 'Send a message' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('Fill in “Body”').waitFor();
 
-    await page.getByRole('button', { name: 'Pause' }).waitFor();
+    await dialog.getByLabel('Group').fill('Quito');
+    await dialog.getByLabel('Body').fill('hello');
+    await dialog.getByText('queues send orders hello --group Quito').waitFor();
+    await dialog.getByRole('button', { name: 'Send' }).click();
 
-    expect(await page.getByRole('button', { name: 'Send a message' }).count()).toBe(0);
+    await page.getByText('The message is sent').waitFor();
+    await local.runUntilIdle();
+    expect(received).toEqual([{ groupId: 'Quito', body: 'hello' }]);
   });
 });
 

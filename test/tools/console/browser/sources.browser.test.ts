@@ -34,6 +34,7 @@ describe('lanekeeper dev', () => {
 
     await page.getByRole('button', { name: 'Show failures' }).click();
     await page.getByText('unknown typed by hand').first().waitFor();
+    await page.getByRole('row', { name: /console Became a dead letter/ }).waitFor();
   });
 });
 
@@ -151,10 +152,9 @@ describe('a deployment on an emulator', () => {
     const responses = await Promise.all([
       post(payouts.readOnlyUrl, 'actions/job/retry', { job: job.id }),
       post(payouts.readOnlyUrl, 'actions/jobs/retry', { status: 'failed', jobs: [job] }),
-      post(payouts.readOnlyUrl, 'actions/queue', {
-        kind: 'purge',
+      post(payouts.readOnlyUrl, 'actions/dead-letters/purge', {
         queue: 'mails',
-        until: job.changedAt,
+        all: true,
       }),
     ]);
 

@@ -2,6 +2,7 @@ import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { QueueView } from '../../../operations/queues/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { useQuery } from '../address.ts';
+import { Banner } from '../components/banner.tsx';
 import { Unreadable } from '../components/read-result.tsx';
 import { Title } from '../components/title.tsx';
 import { WaitingMessages } from '../memory/waiting-messages.tsx';
@@ -23,7 +24,7 @@ export function QueuePage() {
       <Title text={name} trail={[['Queues', 'queues']]}>
         {state === 'paused' && <span class="pill amber">Paused</span>}
         <div class="buttons">
-          <SendButton name={name} />
+          {poll.answer && <SendButton queue={poll.answer.data} />}
           {state === 'active' && (
             <ActionButton operation="queue/pause" label="Pause" request={{ queue: name }} />
           )}
@@ -41,11 +42,17 @@ export function QueuePage() {
         {(queue) => (
           <>
             <Messages messages={queue.messages} />
+            {state === 'paused' && (
+              <Banner tone="amber">
+                The queue is paused, so its messages and their retries wait until you resume it. A
+                batch that was already running will finish.
+              </Banner>
+            )}
             {queue.reading.kind === 'failed' && (
               <Unreadable subject="whether it is paused" reason={queue.reading.reason} />
             )}
             <FailingMessagesIfAny poll={failing} />
-            <WaitingMessages name={name} failing={failing.answer?.data} />
+            <WaitingMessages queue={queue} failing={failing.answer?.data} />
             <DeadLetters queue={name} count={queue.deadLetters} />
             <ResourcesCard resources={queue.resources} />
           </>
