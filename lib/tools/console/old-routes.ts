@@ -2,7 +2,6 @@ import { Hono } from 'hono';
 import { applyJobAction } from '../operations/jobs/actions/actions.ts';
 import { previewJobAction } from '../operations/jobs/actions/preview.ts';
 import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
-import { sendMessage } from '../operations/queues/send.ts';
 import type { ConsoleSource } from './source.ts';
 
 export function createOldRoutes({ getSource }: ConsoleSource): Hono {
@@ -18,6 +17,5 @@ export function createOldRoutes({ getSource }: ConsoleSource): Hono {
   add('/previews/queue', previewQueueAction);
   add('/actions/queue', applyQueueAction);
 
-  add('/dev/message', sendMessage);
   return api;
 }

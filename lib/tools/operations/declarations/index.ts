@@ -1,5 +1,6 @@
 // Lists all operations. The web console has a route for each, and its page takes their types from here.
 
+import { deadLetterOperations } from './dead-letters.ts';
 import { eventOperations } from './events.ts';
 import { groupOperations } from './groups.ts';
 import { jobOperations } from './job.ts';
@@ -15,6 +16,7 @@ export const operations = [
   ...jobOperations,
   ...groupOperations,
   ...queueOperations,
+  ...deadLetterOperations,
   ...eventOperations,
   ...scheduleOperations,
   ...memoryOperations,

@@ -1,17 +1,10 @@
-// The operations that show the contents of the queues and tables that `lanekeeper dev` simulates in memory.
+// The operations that show the contents of the tables that `lanekeeper dev` simulates in memory.
 
 import * as v from 'valibot';
 import { textField } from '../fields.ts';
-import { listWaitingMessages, requireMemory } from '../memory.ts';
-import { defineList, defineView } from '../operation.ts';
+import { requireMemory } from '../memory.ts';
+import { defineList } from '../operation.ts';
 import { listTableRows } from '../table-rows.ts';
-
-const messages = defineView({
-  name: 'messages',
-  refresh: 'list',
-  fields: {},
-  read: async (source) => listWaitingMessages(requireMemory(source), source.backend.clock.now()),
-});
 
 const tables = defineList({
   name: 'tables',
@@ -23,4 +16,4 @@ const tables = defineList({
   read: async (source, query) => listTableRows(requireMemory(source), query),
 });
 
-export const memoryOperations = [messages, tables] as const;
+export const memoryOperations = [tables] as const;
