@@ -102,7 +102,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
   await call('/actions/dead-letters/redrive', { queue: 'mails' });
   await call('/actions/queue/send', { queue: 'mails', group: 'C', body: '3' });
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
-  await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });
+  await act('queue/pause', { queue: source.catalog.queues[0]?.name });
 
   // `aws logs tail`, which the queue's page shows, makes this call.
   const logGroup = arn('logs', `log-group:${stack.prefix}-mails:*`);

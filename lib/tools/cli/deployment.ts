@@ -96,7 +96,7 @@ export function announceDeployment({ ask, env, log }: Shell, options: Deployment
 
 /** Wraps a source, so that the progress indicator shows how many DynamoDB rows have been read through it. */
 export function withReadProgress({ progress }: Shell, source: Source): Source {
-  const store = new MeteredStore(source.backend.store);
+  const store = new MeteredStore(source.backend);
   progress.setDetail(() => `read ${formatCount(store.rows, 'row')}`);
   return { ...source, backend: overrideBackend(source.backend, { store }) };
 }

@@ -33,12 +33,6 @@ export function usageError(message: string, cause?: unknown): Failure {
   return fatal('usage-wrong', message, { cause });
 }
 
-/** @param what - the kind of thing that the user has named, such as `job` */
-export function unknownNameError(what: string, name: string, known: readonly string[]): Failure {
-  const choices = known.length > 0 ? `Use one of ${known.join(', ')}` : 'The deployment has none';
-  return fatal('name-unknown', `there is no ${what} named "${name}". ${choices}`);
-}
-
 /** Prints each error. Returns the exit code: 2 for wrong usage, otherwise 1. */
 export function reportError(
   shell: Pick<Shell, 'log'> & CommandStyle,

@@ -38,7 +38,7 @@ export async function readAnswer<Data>(
   read: (source: Source) => Data | Promise<Data>,
 ): Promise<Answer<Data>> {
   const source = consoleSource.getSource();
-  const store = new MeteredStore(source.backend.store);
+  const store = new MeteredStore(source.backend);
   const { memory } = consoleSource;
   const data = await read({
     ...source,

@@ -21,7 +21,6 @@ import {
 } from '../operations/operation.ts';
 import { readAnswer } from './answer.ts';
 import { downloadFile } from './download.ts';
-import { createOldRoutes } from './old-routes.ts';
 import { type ConsoleSource, describeSource } from './source.ts';
 
 /** The body of the response to a request that has failed. */
@@ -58,7 +57,6 @@ export function createApi(consoleSource: ConsoleSource): Hono {
     if (operation.kind === 'action') addActionRoutes(api, consoleSource, operation);
     else addReadRoute(api, consoleSource, operation);
   }
-  api.route('/', createOldRoutes(consoleSource));
   // If a route throws, we still respond with the status 200, because browsers log an error status as an error of the
   // page. The page recognizes the failure by the `error` field in the body.
   return api.onError((error, c) => c.json(toRefusal(consoleSource, error)));

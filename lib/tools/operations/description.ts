@@ -61,6 +61,10 @@ export function formatRequest(
   const { command } = operation;
   const args = (command?.arguments ?? []).map((name) => request[name] as string | undefined);
   if (command === undefined || (args.length > 0 && args[0] === undefined)) return undefined;
+  // The command would take such a text for the name of a file.
+  const looksLikeFile = ({ kind, name }: FieldDescription) =>
+    kind === 'body' && String(request[name]).startsWith('@');
+  if (operation.fields.some(looksLikeFile)) return undefined;
   const flags = listFlagFields(operation)
     .filter(({ name, initial }) => request[name] !== initial)
     .map(({ name }) => [toFlag(name), request[name]]);

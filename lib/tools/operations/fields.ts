@@ -103,7 +103,7 @@ export function flagField(wording: Wording) {
 }
 
 /** An age, such as `2h`, or an ISO time with a time zone. It stays a text, so pass it to {@link resolveTime}. */
-export function timeField(wording: Wording) {
+function timeField(wording: Wording) {
   return v.pipe(
     text,
     v.check(

@@ -1,3 +1,4 @@
+import type { Backend } from '../../core/ports/backend.ts';
 import type { CommitResult, Row, RowQuery, Store } from '../../core/ports/store.ts';
 import type { PrimaryKey } from '../../core/ports/table.ts';
 import { countRowBytes } from '../../core/values/dynamodb-json.ts';
@@ -12,33 +13,34 @@ export class MeteredStore implements Store {
    * as much, because its reads are eventually consistent ("Read consistency", DynamoDB developer guide).
    */
   units = 0;
-  readonly #store: Store;
+  readonly #backend: Pick<Backend, 'store'>;
 
-  constructor(store: Store) {
-    this.#store = store;
+  /** We open the backend's store only at the first request, because a deployment may have queues but no tables. */
+  constructor(backend: Pick<Backend, 'store'>) {
+    this.#backend = backend;
   }
 
   knows(table: string): boolean {
-    return this.#store.knows(table);
+    return this.#backend.store.knows(table);
   }
 
   async read(table: string, key: PrimaryKey): Promise<Row | undefined> {
-    const row = await this.#store.read(table, key);
+    const row = await this.#backend.store.read(table, key);
     if (row !== undefined) this.rows += 1;
     this.#countUnits(row === undefined ? 0 : countRowBytes(row));
     return row;
   }
 
   commit(...args: Parameters<Store['commit']>): Promise<CommitResult> {
-    return this.#store.commit(...args);
+    return this.#backend.store.commit(...args);
   }
 
   query(table: string, query: RowQuery): AsyncIterable<Row> {
-    return this.#countRows(this.#store.query(table, query), query.index !== undefined);
+    return this.#countRows(this.#backend.store.query(table, query), query.index !== undefined);
   }
 
   scan(...args: Parameters<Store['scan']>): AsyncIterable<Row> {
-    return this.#countRows(this.#store.scan(...args));
+    return this.#countRows(this.#backend.store.scan(...args));
   }
 
   async *#countRows(rows: AsyncIterable<Row>, isIndex = false): AsyncGenerator<Row> {

@@ -18,7 +18,12 @@ export type TextPart =
 /** The page of the console to which a link leads. */
 export type LinkTarget =
   | { readonly kind: 'job'; readonly id: JobId }
-  | { readonly kind: 'jobs'; readonly status?: StatusFilter; readonly name?: string }
+  | {
+      readonly kind: 'jobs';
+      readonly status?: StatusFilter;
+      readonly name?: string;
+      readonly group?: string;
+    }
   | { readonly kind: 'failures'; readonly name?: string }
   | { readonly kind: 'group' | 'limit'; readonly name: string; readonly key: string }
   | { readonly kind: 'queue'; readonly name: string }

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { hours, milliseconds, minutes, seconds } from '../../../lib/core/time.ts';
-import { parseTime } from '../../../lib/tools/cli/command.ts';
 import { formatTable, formatTimeAndDistance } from '../../../lib/tools/cli/format.ts';
+import { parseCommandRequest } from '../../../lib/tools/cli/operation-command.ts';
+import { deadLetterList } from '../../../lib/tools/operations/declarations/dead-letters.ts';
+import { resolveTime } from '../../../lib/tools/operations/fields.ts';
 import { formatAge } from '../../../lib/tools/operations/format.ts';
 import { testTime } from '../../support/job-rows.ts';
 
@@ -14,13 +16,13 @@ describe('--since', () => {
     ['3d', hours(72)],
     ['2126-09-21T16:13:00+02:00', seconds(20)],
   ])('accepts %s', (text, age) => {
-    expect(parseTime('--since', text, testTime(0))).toBe(testTime(0) - age);
+    expect(resolveTime(text, testTime(0))).toBe(testTime(0) - age);
   });
 
   it.each(['', '15', 'm', '15 m', '-3m', '3w', '2026-12-01', 'constructor'])(
     'rejects %j',
     (text) => {
-      expect(() => parseTime('--since', text, testTime(0))).toThrow(
+      expect(() => parseCommandRequest(deadLetterList, { queue: 'a', since: text })).toThrow(
         '--since must be an age such as',
       );
     },

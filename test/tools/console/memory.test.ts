@@ -7,8 +7,8 @@ import {
   deltaProjection,
   seconds,
 } from '../../../lib/index.ts';
-import { listTableRows } from '../../../lib/tools/operations/table-rows.ts';
 import { listWaitingMessages } from '../../../lib/tools/operations/queues/waiting-messages.ts';
+import { listTableRows } from '../../../lib/tools/operations/table-rows.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
 describe('the console of services in memory', () => {

@@ -11,7 +11,7 @@ import {
 import { crashWorker } from '../../../lib/local/index.ts';
 import { createApi } from '../../../lib/tools/console/routes.ts';
 import { operations } from '../../../lib/tools/operations/declarations/index.ts';
-import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
+import { applyPauseAction } from '../../../lib/tools/operations/queues/pause.ts';
 import { createCli, parseJsonLines } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
@@ -101,7 +101,7 @@ describe('the body of a message that blocks its group', () => {
   it('is not announced as a dead letter while its queue is paused', async () => {
     const { source, send, lanekeeper } = startLab();
     await send('results');
-    await applyQueueAction(source, { kind: 'pause', queue: 'results' });
+    await applyPauseAction(source, { kind: 'pause', queue: 'results' });
 
     const { stdout } = await lanekeeper('groups show results ada');
 

@@ -29,7 +29,7 @@ const ada = { name: 'seller', key: 'ada' };
 async function pageThrough(source: Source, filters: JobFilters<string>) {
   let maxUnits = 0;
   async function readPage(after: string | undefined) {
-    const store = new MeteredStore(source.backend.store);
+    const store = new MeteredStore(source.backend);
     const metered = { ...source, backend: overrideBackend(source.backend, { store }) };
     const page = await jobList.read(metered, { ...filters, after }, call);
     maxUnits = Math.max(maxUnits, store.units);

@@ -21,7 +21,7 @@ import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { type JobsQuery, readJobs } from '../../../lib/tools/operations/jobs/list.ts';
 import { search } from '../../../lib/tools/operations/jobs/search.ts';
 import { type Overview, readOverview, readStatus } from '../../../lib/tools/operations/overview.ts';
-import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
+import { applyPauseAction } from '../../../lib/tools/operations/queues/pause.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
 import { plantEndedJobs, plantGroup } from './plant.ts';
@@ -195,7 +195,7 @@ describe('the overview', () => {
 
   it('blames neither the timer nor the workers for jobs that wait in a paused queue', async () => {
     const { local, source, submit } = startProject();
-    await applyQueueAction(source, { kind: 'pause', queue: 'payout' });
+    await applyPauseAction(source, { kind: 'pause', queue: 'payout' });
     await submit('a');
     // In a long queue, the timer skips most jobs. An outage has that effect on a single one.
     local.faults.outage('timer', hours(1));

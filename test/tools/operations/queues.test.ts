@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { permanent } from '../../../lib/core/failures/failure.ts';
 import { formatCommand } from '../../../lib/tools/operations/action.ts';
 import { readOverview } from '../../../lib/tools/operations/overview.ts';
-import {
-  applyQueueAction,
-  previewQueueAction,
-} from '../../../lib/tools/operations/queues/actions.ts';
 import { findQueue } from '../../../lib/tools/operations/queues/find-queue.ts';
+import {
+  applyPauseAction,
+  previewPauseAction,
+} from '../../../lib/tools/operations/queues/pause.ts';
 import { readQueues } from '../../../lib/tools/operations/queues/queues.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
 import { listTitles, startShop } from './queue-shop.ts';
@@ -72,18 +72,18 @@ describe('a paused queue', () => {
   it('keeps its messages until it is resumed, and needs attention meanwhile', async () => {
     await using shop = startShop();
     const pause = { kind: 'pause', queue: 'mails' } as const;
-    await applyQueueAction(shop.source, pause);
+    await applyPauseAction(shop.source, pause);
     await shop.send('mails', 'A1');
 
     expect(shop.runs).toEqual([]);
     expect(listTitles((await readOverview(shop.source)).alerts)).toEqual([
       'The queue mails is paused',
     ]);
-    expect(await applyQueueAction(shop.source, pause)).toMatchObject({ kind: 'unchanged' });
+    expect(await applyPauseAction(shop.source, pause)).toMatchObject({ kind: 'unchanged' });
 
     const resume = { ...pause, kind: 'resume' } as const;
-    const { effects } = await previewQueueAction(shop.source, resume);
-    await applyQueueAction(shop.source, resume);
+    const { effects } = await previewPauseAction(shop.source, resume);
+    await applyPauseAction(shop.source, resume);
     await shop.work();
 
     expect(effects.map(formatText).join()).toContain('about 1 waiting message');

@@ -18,7 +18,7 @@ const names = 2;
 
 async function measure(source: Source, read: (source: Source) => Promise<unknown>) {
   let requests = 0;
-  const store = new MeteredStore(wrapStore(source, { read: () => requests++ }).backend.store);
+  const store = new MeteredStore(wrapStore(source, { read: () => requests++ }).backend);
   const page = await read({ ...source, backend: overrideBackend(source.backend, { store }) });
   // A scan would throw, and the page would then contain a failed read result.
   expect(JSON.stringify(page)).not.toContain('no page may scan');

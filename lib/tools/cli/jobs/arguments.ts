@@ -3,8 +3,6 @@
 import { isJobId } from '../../operations/jobs/rows.ts';
 import type { Arguments } from '../command.ts';
 
-export { checkJobName, findJob, hasJobs } from '../../operations/jobs/find-job.ts';
-
 export const jobArguments: Arguments = {
   usage: 'NAME KEY',
   help: "the job's name and its key. Its id works in place of both",

@@ -7,7 +7,7 @@ import type { Answer } from '../answer.ts';
 export interface Updates {
   /** `stopped` is the user's choice, and `idle` follows 15 minutes without input. */
   readonly state: 'live' | 'stopped' | 'idle' | 'hidden';
-  /** Reads everything that is shown once more, as after an action. */
+  /** Reads everything that is shown once more. */
   refresh(): void;
   setStopped(isStopped: boolean): void;
 }

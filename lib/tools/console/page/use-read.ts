@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/preact-query';
 import { useRef } from 'preact/hooks';
+import type { Refresh } from '../../operations/description.ts';
 import type { Answer } from '../answer.ts';
 import { type Data, type ReadName, type Request, send, timeouts, toApiUrl } from './api.ts';
 import { useOperation } from './shell/source.ts';
@@ -24,16 +25,16 @@ export function useRead<Name extends ReadName>(
   request: Request<Name> | undefined,
 ): Poll<Data<Name>> {
   const { refresh } = useOperation(name);
-  return useAnswer(request && toApiUrl(name, request), refresh === 'costly' || refresh === 'never');
+  return useAnswer(request && toApiUrl(name, request), refresh);
 }
 
 /**
  * A hidden tab never reads. If the user has stopped the updates or has been idle for a while, we read just once for
  * each new URL or refresh.
- *
- * @param isCostly - whether the read may take long, and must not be repeated just because it has failed
  */
-export function useAnswer<Data>(url: string | undefined, isCostly = false): Poll<Data> {
+export function useAnswer<Data>(url: string | undefined, refresh?: Refresh): Poll<Data> {
+  // Such a read may take long, and must not be repeated just because it has failed.
+  const isCostly = refresh === 'costly' || refresh === 'never';
   const { state } = useUpdates();
   const {
     data: answer,
@@ -41,6 +42,7 @@ export function useAnswer<Data>(url: string | undefined, isCostly = false): Poll
     errorUpdateCount,
   } = useQuery<Answer<Data>>({
     queryKey: ['read', url],
+    meta: { refresh },
     queryFn: ({ signal }) =>
       send(url ?? '', isCostly ? timeouts.longRead : timeouts.read, { signal }),
     enabled: url !== undefined && state !== 'hidden',

@@ -7,6 +7,7 @@ import { listJobs } from '../../../jobs/client/list.ts';
 import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import type { JobSource } from '../source.ts';
+import { refuseName } from '../unknown-name.ts';
 import { isJobId, requireJob } from './rows.ts';
 
 /** @throws Failure `name-unknown` or `job-missing` */
@@ -29,8 +30,7 @@ export async function findJob(
 export async function checkJobName(source: JobSource, name: string): Promise<void> {
   const known = source.catalog.jobs.map((job) => job.name);
   if (known.includes(name) || (await hasJobs(source, name))) return;
-  const choices = known.length > 0 ? `Use one of ${known.join(', ')}` : 'The deployment has none';
-  throw fatal('name-unknown', `there is no job named "${name}". ${choices}`);
+  throw refuseName('job', name, known);
 }
 
 export async function hasJobs({ backend }: JobSource, name: string): Promise<boolean> {

@@ -20,6 +20,7 @@ import { isJobId } from '../jobs/rows.ts';
 import type { ActionPreview, Call } from '../operation.ts';
 import type { Source } from '../source.ts';
 import { code, joinSentences, listParts, listPresent, say, type Text } from '../text.ts';
+import { refuseName } from '../unknown-name.ts';
 
 type TextField = 'name' | 'key' | 'group' | 'since' | 'until' | 'for' | 'as';
 
@@ -124,11 +125,7 @@ function checkConsumers(source: Source, names: readonly string[]): Text | undefi
   if (unknown === undefined) return undefined;
   // If the deployment lists none of the user's consumers, we can't tell whether the name is wrong, so we only warn.
   // `busConsumerName` doesn't count, because it is lanekeeper's own consumer, which forwards events to EventBridge.
-  if (known.some((name) => name !== busConsumerName))
-    throw fatal(
-      'name-unknown',
-      `there is no consumer named "${unknown}". Use one of ${known.join(', ')}`,
-    );
+  if (known.some((name) => name !== busConsumerName)) throw refuseName('consumer', unknown, known);
   return say`The name ${code(unknown)} in --for can't be checked, because this deployment doesn't list its consumers. Check the spelling yourself, because a consumer whose name is misspelled will skip the replay.`;
 }
 

@@ -29,7 +29,6 @@ it.each(['dev', 'writable'] as const)(
     const page = await openTab();
     const problems: string[] = [];
     for (const [name, address] of Object.entries(sceneAddresses)) {
-      if (source === 'writable' && name === 'tables') continue;
       await page.goto(url + address);
       await waitForData(page);
       for (const button of await page.getByRole('button', { name: /^Show failures and/ }).all())

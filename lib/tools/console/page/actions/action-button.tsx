@@ -52,7 +52,6 @@ export function ActionButton<Name extends ActionName>(props: ActionButtonProps<N
     <button
       type="button"
       class={isPrimary ? 'primary' : undefined}
-      data-operation={operation}
       aria-busy={isBusy}
       aria-disabled={isBusy}
       // Ignore the second click of a double click (`detail` counts the clicks). The first click may already have

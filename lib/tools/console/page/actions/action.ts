@@ -1,13 +1,12 @@
 // What the console's buttons and dialogs know of an action, and the two requests that they make.
 
-import { useMutation } from '@tanstack/preact-query';
+import { useMutation, useQueryClient } from '@tanstack/preact-query';
 import type { ActionOutcome } from '../../../operations/action.ts';
 import type { FieldDescription } from '../../../operations/description.ts';
 import type { ActionPreview } from '../../../operations/operation.ts';
 import { say } from '../../../operations/text.ts';
 import { type ActionName, post, type RequestError, timeouts } from '../api.ts';
 import { useOverlays } from '../shell/overlays.tsx';
-import { useUpdates } from '../updates.ts';
 
 /** A change that the user has asked for with a click. */
 export interface Action {
@@ -46,7 +45,7 @@ const tones = { done: 'green', unchanged: 'amber', stale: 'amber', refused: 'red
  */
 export function useApply(showsRefusal = () => false) {
   const { showToast } = useOverlays();
-  const { refresh } = useUpdates();
+  const client = useQueryClient();
   return useMutation<
     ActionOutcome,
     RequestError,
@@ -64,6 +63,12 @@ export function useApply(showsRefusal = () => false) {
         showToast({ tone: 'amber', text, isKept: true });
       } else if (!showsRefusal()) showToast({ tone: 'red', text: say`${name}: ${message}` });
     },
-    onSettled: () => refresh(),
+    onSettled() {
+      // Listing dead letters hides them for a moment, so only the user starts that read.
+      void client.invalidateQueries({
+        queryKey: ['read'],
+        predicate: ({ meta }) => meta?.['refresh'] !== 'never',
+      });
+    },
   });
 }

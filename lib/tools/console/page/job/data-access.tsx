@@ -21,7 +21,7 @@ export function Revealed<Data>({ access, label, children }: RevealedProps<Data>)
   if (reveal)
     return (
       <div class="hidden-data">
-        <span class="masked wide" />
+        <span class="masked" />
         <button type="button" class="link" onClick={reveal}>
           <Lock />
           {label}

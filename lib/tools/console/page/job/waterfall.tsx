@@ -54,7 +54,7 @@ export function Waterfall({ rows, childSteps, shownId, onPick }: WaterfallProps)
 
 function Axis({ marks, isOpen }: { marks: readonly Mark[]; isOpen: boolean }) {
   return (
-    <div class="row axis wide">
+    <div class="row axis">
       <small>Long waits are not to scale</small>
       <span />
       <span class="track">
@@ -74,7 +74,7 @@ function Label({ span }: { span: Span }) {
   return (
     <span class="label">
       <Icon class={tone} />
-      <b>{span.name}</b> <small class="wide">{span.note}</small>
+      <b>{span.name}</b> <small>{span.note}</small>
       <span class="spoken">, {span.state},</span>
     </span>
   );
