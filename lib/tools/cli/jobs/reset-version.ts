@@ -7,7 +7,7 @@ import { runJobAction } from './run-job-action.ts';
 
 /** The command `lanekeeper jobs reset-version`, which makes a debounce key forget its highest version. */
 export const jobsResetVersion = defineOperationCommand({
-  operations: [resetVersion],
+  operations: [resetVersion] as const,
   arguments: {
     ...jobArguments,
     help: 'the name and the job key of any job with that debounce key, or its id',

@@ -28,7 +28,7 @@ export const queuesResume = definePauseCommand('resume');
 function definePauseCommand(kind: PauseAction['kind']): Command {
   const action = kind === 'pause' ? pauseQueue : resumeQueue;
   return defineOperationCommand({
-    operations: [action],
+    operations: [action] as const,
     arguments: queueArgument,
     options: actionOptions,
     notes: notes[kind],

@@ -7,7 +7,7 @@ import { defineOperationCommand } from '../operation-command.ts';
 import { runAction } from '../run-action.ts';
 
 export const queuesSend = defineOperationCommand({
-  operations: [sendToQueue],
+  operations: [sendToQueue] as const,
   arguments: {
     usage: 'NAME BODY',
     help: "a queue's name, URL or ARN; and the message, or @FILE to read it from a file",

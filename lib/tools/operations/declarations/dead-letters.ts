@@ -29,7 +29,7 @@ const limitHelp = 'stop after this many messages';
 /** It returns personal data. */
 export const deadLetterList = defineList({
   name: 'dead-letters',
-  command: { name: 'dead-letters list', arguments: ['queue'] },
+  command: { name: 'dead-letters list', arguments: ['queue'] as const },
   refresh: 'never',
   fields: {
     ...filters,
@@ -50,7 +50,7 @@ const removalFields = {
 
 export const redriveDeadLetters = defineAction({
   name: 'dead-letters/redrive',
-  command: { name: 'dead-letters redrive', arguments: ['queue'] },
+  command: { name: 'dead-letters redrive', arguments: ['queue'] as const },
   isRisky: true,
   fields: {
     ...removalFields,
@@ -65,7 +65,7 @@ export const redriveDeadLetters = defineAction({
 
 export const purgeDeadLetters = defineAction({
   name: 'dead-letters/purge',
-  command: { name: 'dead-letters purge', arguments: ['queue'] },
+  command: { name: 'dead-letters purge', arguments: ['queue'] as const },
   isRisky: true,
   fields: { ...removalFields, all: flagField({ label: 'All', help: 'delete without a filter' }) },
   preview: (source, input, call) => previewRemoval(source, { ...input, kind: 'purge' }, call),

@@ -2,6 +2,7 @@
 
 import * as v from 'valibot';
 import type { JobId } from '../../../core/ids.ts';
+import { statuses } from '../../../jobs/client/list.ts';
 import { choiceField, reasonField, textField } from '../fields.ts';
 import {
   applyGroupAction,
@@ -23,7 +24,7 @@ const groups = defineList({
     name: filter('Name', 'only the groups of this job, or with this group name'),
     key: filter('Group', 'only the group with exactly this key'),
     status: v.optional(
-      choiceField(['blocked', 'waiting'], {
+      choiceField(['blocked', 'waiting'] as const, {
         label: 'Status',
         help: 'only the groups that a failed job blocks, or only the others',
       }),
@@ -43,7 +44,7 @@ const groupFields = {
 
 export const showGroup = defineView({
   name: 'group',
-  command: { name: 'groups show', arguments: ['name', 'key'] },
+  command: { name: 'groups show', arguments: ['name', 'key'] as const },
   refresh: 'detail',
   fields: groupFields,
   read: (source, query) => readGroup(source, query),
@@ -52,15 +53,7 @@ export const showGroup = defineView({
 const seenJob = v.object({
   id: v.custom<JobId>((id) => typeof id === 'string'),
   generation: v.number(),
-  status: v.picklist([
-    'queued',
-    'running',
-    'waiting',
-    'succeeded',
-    'failed',
-    'cancelled',
-    'superseded',
-  ]),
+  status: v.picklist(statuses),
 });
 
 export const retryGroup = defineGroupAction('retry');
@@ -69,7 +62,7 @@ export const skipGroup = defineGroupAction('skip');
 function defineGroupAction<Verb extends GroupVerb>(verb: Verb) {
   return defineAction({
     name: `group/${verb}`,
-    command: { name: `groups ${verb}`, arguments: ['name', 'key'] },
+    command: { name: `groups ${verb}`, arguments: ['name', 'key'] as const },
     isRisky: verb === 'skip',
     fields: {
       ...groupFields,

@@ -2,6 +2,7 @@
 
 import * as v from 'valibot';
 import type { JobId } from '../../../core/ids.ts';
+import { statuses } from '../../../jobs/client/list.ts';
 import { choiceField, flagField, jsonField, reasonField, textField } from '../fields.ts';
 import { applyJobAction } from '../jobs/actions/actions.ts';
 import { applyErasure, previewErasure } from '../jobs/actions/erase.ts';
@@ -20,7 +21,7 @@ const jobId = v.pipe(
 
 export const jobView = defineView({
   name: 'job',
-  command: { name: 'jobs show', arguments: ['id'] },
+  command: { name: 'jobs show', arguments: ['id'] as const },
   refresh: 'detail',
   fields: { id: jobId, countsAllChildren: v.optional(v.literal('true')) },
   read: (source, { id, countsAllChildren }) =>
@@ -30,7 +31,7 @@ export const jobView = defineView({
 /** It may return personal data. */
 export const jobData = defineView({
   name: 'job/data',
-  command: { name: 'jobs show --data', arguments: ['id'] },
+  command: { name: 'jobs show --data', arguments: ['id'] as const },
   refresh: 'detail',
   fields: { id: jobId },
   read: (source, { id }) => readJobData(source, id),
@@ -51,7 +52,7 @@ const children = defineList({
 
 export const submitJob = defineAction({
   name: 'job/submit',
-  command: { name: 'jobs submit', arguments: ['name', 'key'] },
+  command: { name: 'jobs submit', arguments: ['name', 'key'] as const },
   fields: {
     name: textField({ label: 'Job', help: "the job's name" }),
     key: textField({ label: 'Key', help: 'your id for the job' }),
@@ -74,15 +75,7 @@ const jobFields = {
 const seen = v.optional(
   v.strictObject({
     generation: v.number(),
-    status: v.picklist([
-      'queued',
-      'running',
-      'waiting',
-      'succeeded',
-      'failed',
-      'cancelled',
-      'superseded',
-    ]),
+    status: v.picklist(statuses),
   }),
 );
 
@@ -91,7 +84,7 @@ const reason = reasonField(reasonHelp);
 
 export const notifyJob = defineAction({
   name: 'job/notify',
-  command: { name: 'jobs notify', arguments: ['job', 'key'] },
+  command: { name: 'jobs notify', arguments: ['job', 'key'] as const },
   fields: {
     ...jobFields,
     seen,
@@ -109,7 +102,7 @@ export const notifyJob = defineAction({
 
 export const retryJob = defineAction({
   name: 'job/retry',
-  command: { name: 'jobs retry', arguments: ['job', 'key'] },
+  command: { name: 'jobs retry', arguments: ['job', 'key'] as const },
   fields: {
     ...jobFields,
     seen,
@@ -139,7 +132,7 @@ export const retryJob = defineAction({
 
 export const cancelJob = defineAction({
   name: 'job/cancel',
-  command: { name: 'jobs cancel', arguments: ['job', 'key'] },
+  command: { name: 'jobs cancel', arguments: ['job', 'key'] as const },
   isRisky: true,
   fields: {
     ...jobFields,
@@ -156,7 +149,7 @@ export const cancelJob = defineAction({
 
 export const eraseJob = defineAction({
   name: 'job/erase',
-  command: { name: 'jobs erase', arguments: ['job', 'key'] },
+  command: { name: 'jobs erase', arguments: ['job', 'key'] as const },
   isRisky: true,
   fields: { ...jobFields, seen, reason: textField({ label: 'Reason', help: reasonHelp }) },
   preview: previewErasure,
@@ -165,7 +158,7 @@ export const eraseJob = defineAction({
 
 export const resetVersion = defineAction({
   name: 'job/reset-version',
-  command: { name: 'jobs reset-version', arguments: ['job', 'key'] },
+  command: { name: 'jobs reset-version', arguments: ['job', 'key'] as const },
   isRisky: true,
   // `version` is the one on the page or in the preview. If the key remembers another one, the action does nothing.
   fields: { ...jobFields, version: v.optional(v.number()) },

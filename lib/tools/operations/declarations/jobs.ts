@@ -48,7 +48,7 @@ const selector = {
 
 export const jobList = defineList({
   name: 'jobs',
-  command: { name: 'jobs list', arguments: ['name'] },
+  command: { name: 'jobs list', arguments: ['name'] as const },
   refresh: 'list',
   // An address can hold no number, so the console can't lift the bound on its reads with `limit`.
   fields: { ...selector, limit: v.optional(v.number()) },
@@ -72,7 +72,7 @@ const bulkFields = {
 
 export const retryJobs = defineAction({
   name: 'jobs/retry',
-  command: { name: 'jobs retry', arguments: ['name'] },
+  command: { name: 'jobs retry', arguments: ['name'] as const },
   isRisky: true,
   fields: {
     ...bulkFields,
@@ -94,7 +94,7 @@ export const retryJobs = defineAction({
 
 export const cancelJobs = defineAction({
   name: 'jobs/cancel',
-  command: { name: 'jobs cancel', arguments: ['name'] },
+  command: { name: 'jobs cancel', arguments: ['name'] as const },
   isRisky: true,
   fields: bulkFields,
   preview: (source, input, call) => previewMany(source, { kind: 'cancel', ...input }, call),
@@ -112,7 +112,7 @@ const errorList = defineList({
   fields: {
     ...failureFields,
     ...periodFields('failed, or began to fail,'),
-    partition: v.picklist(['failed', 'expected', 'retrying']),
+    partition: v.picklist(['failed', 'expected', 'retrying'] as const),
   },
   read: (source, input) => readErrorPage(source, { ...input, ...resolvePeriod(source, input) }),
 });

@@ -8,7 +8,7 @@ import { readOverview } from '../overview.ts';
 
 export const overview = defineView({
   name: 'overview',
-  command: { name: 'status', arguments: ['name'] },
+  command: { name: 'status', arguments: ['name'] as const },
   refresh: 'overview',
   fields: { name: v.optional(textField({ label: 'Name', help: 'only this job or queue' })) },
   read: (source, { name }) => readOverview(source, name),

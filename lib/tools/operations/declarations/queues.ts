@@ -42,7 +42,7 @@ const messages = defineList({
 
 export const sendToQueue = defineAction({
   name: 'queue/send',
-  command: { name: 'queues send', arguments: ['queue', 'body'] },
+  command: { name: 'queues send', arguments: ['queue', 'body'] as const },
   fields: {
     queue: queueField,
     group: v.optional(
@@ -71,7 +71,7 @@ export const resumeQueue = definePauseAction('resume');
 function definePauseAction<Kind extends PauseAction['kind']>(kind: Kind) {
   return defineAction({
     name: `queue/${kind}`,
-    command: { name: `queues ${kind}`, arguments: ['queue'] },
+    command: { name: `queues ${kind}`, arguments: ['queue'] as const },
     fields: { queue: queueField },
     preview: (source, { queue }) => previewPauseAction(source, { kind, queue }),
     apply: (source, { queue }) => applyPauseAction(source, { kind, queue }),

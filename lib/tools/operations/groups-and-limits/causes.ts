@@ -15,6 +15,7 @@ import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
 import { adviseOnRepair } from '../jobs/advice.ts';
 import { findOpenChild } from '../jobs/children.ts';
+import { namePause, needsWorker, readPausedQueues } from '../jobs/pauses.ts';
 import { describeSavedSteps, nameJob } from '../jobs/phrases.ts';
 import { requireJob } from '../jobs/rows.ts';
 import { readHolders, type SemaphoreFront } from '../jobs/semaphore-front.ts';
@@ -23,7 +24,6 @@ import type { Cause } from '../jobs/views.ts';
 import type { JobSource, Source } from '../source.ts';
 import { code, joinSentences, linkJob, say, type Text, time } from '../text.ts';
 import { findGroupLockTime } from './job-groups.ts';
-import { namePause, needsWorker, readPausedQueues } from './pauses.ts';
 
 /** The job that another job waits for: one of its children, or the holder of the lock or slot that it needs. */
 interface JobAhead {

@@ -11,6 +11,7 @@ import { formatSemaphoreKey } from '../../../core/stored/semaphore-keys.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { isQueueOrConsumer, listGroupNames } from '../catalog.ts';
 import { queryRows } from '../indexes.ts';
+import { namePause, readPausedQueues } from '../jobs/pauses.ts';
 import { readSemaphoreFront } from '../jobs/semaphore-front.ts';
 import type { Cause, GroupOrLimitName, GroupView } from '../jobs/views.ts';
 import {
@@ -26,7 +27,6 @@ import { unfinishedMessageWarning } from '../unfinished-lists.ts';
 import { refuseName } from '../unknown-name.ts';
 import { readCauses } from './causes.ts';
 import { describeJobGroup, findNextToRun } from './job-groups.ts';
-import { namePause, readPausedQueues } from './pauses.ts';
 
 /**
  * Reads one group, and the causes that explain why it isn't moving. It throws if the group itself can't be read.
@@ -84,7 +84,7 @@ export const missingGroup: Cause = {
   kind: 'backlog',
   title: say`This group doesn't exist`,
   detail: say`No stored job has this group key. Check its spelling, because the key must match exactly.`,
-  offers: [],
+  offers: [] as const,
 };
 
 async function readMessageGroup(

@@ -16,6 +16,7 @@ import type { JobRow } from '../../../jobs/row/job-row.ts';
 import type { Catalog } from '../../../plan/catalog.ts';
 import { listGroupNames, narrowCatalog } from '../catalog.ts';
 import { findAwaitedEvent } from '../events.ts';
+import { needsWorker, readPausedQueues } from '../jobs/pauses.ts';
 import { findGroup, nameFailure } from '../jobs/phrases.ts';
 import {
   describeSemaphoreFront,
@@ -28,7 +29,6 @@ import type { Page } from '../page.ts';
 import type { Source } from '../source.ts';
 import { refuseName } from '../unknown-name.ts';
 import { readSections, type Section } from './paging.ts';
-import { needsWorker, readPausedQueues } from './pauses.ts';
 
 interface GroupFront extends SemaphoreFront, GroupOrLimitName {}
 

@@ -18,6 +18,7 @@ import { readJobOrThrow } from '../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
+import { namePause, needsWorker, readPausedQueues } from '../jobs/pauses.ts';
 import {
   describeSemaphoreFront,
   readSemaphoreFront,
@@ -29,7 +30,6 @@ import type { Source } from '../source.ts';
 import { say, type Text } from '../text.ts';
 import { refuseName } from '../unknown-name.ts';
 import { readSections, type Section } from './paging.ts';
-import { namePause, needsWorker, readPausedQueues } from './pauses.ts';
 
 interface LimitsQuery {
   readonly name?: string | undefined;
