@@ -13,14 +13,16 @@ describe('a page that updates itself', () => {
     const page = await openTab({ viewport: { width: 1360, height: 500 } });
     await page.goto(url + sceneAddresses.job);
     const panel = page.getByRole('region', { name: 'Details' });
-    // The delays between attempts are random, so their number changes with the scene.
-    const attempts = scene.local.telemetry('job-claimed').filter(({ key }) => key === '2026-11');
-    await panel.getByText(`upload: Attempt ${attempts.length}`).waitFor();
+    // The delays between attempts are random, so their number changes with the scene. Two of the claims only continued
+    // the first attempt, after its children and after its approval.
+    const claims = scene.local.telemetry('job-claimed').filter(({ key }) => key === '2026-11');
+    const attempts = claims.length - 2;
+    await panel.getByText(`upload: Attempt ${attempts}`).waitFor();
     await page.getByRole('button', { name: 'add-totals' }).click();
     await page.evaluate('scrollTo(0, 150)');
 
     await scene.local.clock.advance(minutes(30));
-    await page.getByRole('button', { name: `Attempt ${attempts.length + 1}` }).waitFor();
+    await page.getByRole('button', { name: `Attempt ${attempts + 1}` }).waitFor();
 
     expect(await panel.textContent()).toContain('1204400');
     expect(await page.locator(':focus').textContent()).toContain('add-totals');

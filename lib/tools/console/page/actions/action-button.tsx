@@ -44,7 +44,8 @@ export function ActionButton<Name extends ActionName>(props: ActionButtonProps<N
     else showDialog(<ActionDialog action={action} />);
   }
   const starting = useMutation({
-    mutationFn: start,
+    // The library takes up a new function only after the next frame, so a click passes the one of its own render.
+    mutationFn: (run: typeof start) => run(),
     onError: ({ message }) => showToast({ tone: 'red', text: [`Nothing was done. ${message}`] }),
   });
   const isBusy = starting.isPending || applying.isPending;
@@ -56,7 +57,7 @@ export function ActionButton<Name extends ActionName>(props: ActionButtonProps<N
       aria-disabled={isBusy}
       // Ignore the second click of a double click (`detail` counts the clicks). The first click may already have
       // changed the page, and put a different button under the pointer.
-      onClick={(event) => event.detail < 2 && !isBusy && starting.mutate()}
+      onClick={(event) => event.detail < 2 && !isBusy && starting.mutate(start)}
     >
       {Icon && <Icon />}
       {opensDialog ? `${label}…` : label}

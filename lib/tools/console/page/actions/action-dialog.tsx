@@ -34,7 +34,7 @@ export function ActionDialog({ action }: { action: Action }) {
   const request = toRequest(action, fields, values);
   const previewing = usePreview(action, values);
   const { preview, error, lastPreview, options } = previewing;
-  const submitting = useSubmit(action, options);
+  const submitting = useSubmit(action);
   const isOffered = canWrite && preview?.isPossible !== false;
   const canSubmit = canWrite && isReady(action, previewing, typed) && !submitting.isBusy;
   function change(name: string, value: unknown) {
@@ -59,7 +59,7 @@ export function ActionDialog({ action }: { action: Action }) {
   return (
     <Dialog
       title={preview?.title ?? action.label}
-      onSubmit={() => canSubmit && submitting.start({ request, values, preview })}
+      onSubmit={() => canSubmit && submitting.start({ request, values, preview, options })}
     >
       <p>
         <SourceName />
@@ -142,9 +142,11 @@ interface Submission {
   readonly values: Values;
   /** Absent if the user has clicked before the preview for these values arrived. */
   readonly preview: ShownPreview | undefined;
+  /** How to fetch that preview. */
+  readonly options: Previewing['options'];
 }
 
-function useSubmit(action: Action, previewOptions: Previewing['options']) {
+function useSubmit(action: Action) {
   const client = useQueryClient();
   const { showDialog } = useOverlays();
   // When the answer arrives, the user may have closed this dialog and opened another one.
@@ -156,8 +158,8 @@ function useSubmit(action: Action, previewOptions: Previewing['options']) {
   }, []);
   const applying = useApply(() => isOpen.current);
   const submitting = useMutation({
-    async mutationFn({ request, values, preview: seen }: Submission): Promise<void> {
-      const preview = seen ?? (await client.fetchQuery<ShownPreview>(previewOptions));
+    async mutationFn({ request, values, preview: seen, options }: Submission): Promise<void> {
+      const preview = seen ?? (await client.fetchQuery<ShownPreview>(options));
       if (
         !seen &&
         (preview.isRisky || preview.confirmation || !preview.isPossible || !isOpen.current)

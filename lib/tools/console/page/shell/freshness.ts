@@ -26,7 +26,8 @@ export interface Freshness {
 /** How long an answer may take before its data counts as overdue. */
 const answerTime = 3_000;
 
-export function useFreshness(): Freshness {
+/** Returns `undefined` for a page without data. */
+export function useFreshness(): Freshness | undefined {
   const cache = useQueryClient().getQueryCache();
   const [, render] = useReducer<number, void>((count) => count + 1, 0);
   useEffect(() => {
@@ -44,15 +45,15 @@ export function useFreshness(): Freshness {
     queryKey: ['read'],
     predicate: (query) => query.getObserversCount() > 0 && query.queryKey[1] !== undefined,
   });
-  // The facts about the source count only on a page that has no data of its own.
+  // The facts about the source don't count, because they say nothing about what the page shows.
   const own = shown.filter(({ queryKey }) => queryKey[1] !== toApiUrl('source'));
-  const reads = (own.length > 0 ? own : shown).map(({ state }) => ({
+  const reads = own.map(({ state }) => ({
     answer: state.data as Answer<unknown> | undefined,
     // biome-ignore lint/style/noRestrictedGlobals: `dataUpdatedAt` is by the browser's clock, which also counts a laptop's sleep
     age: Math.max(0, Date.now() - state.dataUpdatedAt),
     hasFailed: state.data === undefined ? state.errorUpdateCount > 0 : state.status === 'error',
   }));
-  return summarize(reads);
+  return reads.length > 0 ? summarize(reads) : undefined;
 }
 
 interface ShownRead {
@@ -68,7 +69,7 @@ function summarize(reads: readonly ShownRead[]): Freshness {
   let kind: Freshness['kind'] = 'current';
   if (answers.some(({ age, pollAfter = Infinity }) => age > pollAfter + answerTime))
     kind = 'overdue';
-  else if (answers.length < reads.length || reads.length === 0) kind = 'reading';
+  else if (answers.length < reads.length) kind = 'reading';
   if (reads.some(({ answer, hasFailed }) => hasFailed || answer?.hasFailedPart)) kind = 'failed';
   return {
     kind,

@@ -11,6 +11,7 @@ import { SourceName } from './source-name.tsx';
 export function Header() {
   const freshness = useFreshness();
   const source = useSource();
+  const age = freshness ? <DataAge freshness={freshness} /> : <small class="end freshness" />;
   return (
     <header class="header">
       <SourceName />
@@ -21,7 +22,7 @@ export function Header() {
               code loaded <Time time={source.loadedAt} as="distance" />
             </small>
           )}
-          <DataAge freshness={freshness} />
+          {age}
 
           <SubmitButton />
         </>
@@ -29,8 +30,8 @@ export function Header() {
       {source.kind === 'deployment' && (
         <>
           <Permission canWrite={source.canWrite} />
-          <DataAge freshness={freshness} />
-          <UpdateButton freshness={freshness} />
+          {age}
+          {freshness && <UpdateButton freshness={freshness} />}
         </>
       )}
     </header>
