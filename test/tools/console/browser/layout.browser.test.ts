@@ -79,11 +79,6 @@ async function findProblems(page: Page, name: string): Promise<readonly string[]
     await page.setViewportSize({ width, height: 800 });
     const found = await findUnreachableContent(page);
     problems.push(...found.map((problem) => `${name} at ${width}: ${problem}`));
-    if (process.env['SHOTS'])
-      await page.screenshot({
-        path: `${process.env['SHOTS']}/${name}-${width}.png`,
-        fullPage: true,
-      }); // TEMP
   }
   return problems;
 }

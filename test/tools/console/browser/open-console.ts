@@ -32,7 +32,7 @@ export function useBrowser({
 
   return async (options) => {
     const page = await browser.newPage({ viewport: { width: 1360, height: 860 }, ...options });
-    page.setDefaultTimeout(Number(process.env['PW'] ?? 90_000));
+    page.setDefaultTimeout(90_000);
     const errors: string[] = [];
     page.on('pageerror', ({ message }) => errors.push(message));
     page.on('console', (message) => {
