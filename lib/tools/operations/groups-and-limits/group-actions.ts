@@ -13,7 +13,7 @@ import { readGroup } from './groups.ts';
 export type GroupVerb = 'retry' | 'skip';
 
 /** The job or message that the operator has seen. If the group moves on, the action can't hit the next one instead. */
-interface First {
+export interface First {
   readonly job?: SeenJob | undefined;
   readonly messageId?: string | undefined;
 }

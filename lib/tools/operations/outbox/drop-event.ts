@@ -15,7 +15,7 @@ import type { ActionPreview } from '../operation.ts';
 import type { JobSource } from '../source.ts';
 import { code, listPresent, say, type Text } from '../text.ts';
 
-interface DropRequest {
+export interface DropRequest {
   readonly name: string;
   readonly key?: string | undefined;
   /** The id of the event that the operator has seen. No other event is dropped. */

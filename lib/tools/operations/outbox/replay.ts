@@ -24,7 +24,7 @@ import { refuseName } from '../unknown-name.ts';
 
 type TextField = 'name' | 'key' | 'group' | 'since' | 'until' | 'for' | 'as';
 
-interface ReplayRequest extends Readonly<Partial<Record<TextField, string | undefined>>> {
+export interface ReplayRequest extends Readonly<Partial<Record<TextField, string | undefined>>> {
   readonly rate: number;
   /** How many events the preview has counted. */
   readonly events?: number | undefined;

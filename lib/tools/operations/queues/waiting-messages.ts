@@ -33,7 +33,7 @@ export interface FinishedMessageView extends MessageSummary {
   readonly isDeadLetter: boolean;
 }
 
-interface MessagesPage extends Page<MessageRow> {
+export interface MessagesPage extends Page<MessageRow> {
   /** The last few messages that have left the queue, with the newest first. */
   readonly finished: readonly FinishedMessageView[];
 }

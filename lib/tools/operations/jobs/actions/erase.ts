@@ -30,7 +30,7 @@ interface Erasure extends NamedJob {
   readonly reason: string;
 }
 
-interface ErasureOutcome extends ActionOutcome {
+export interface ErasureOutcome extends ActionOutcome {
   /** It is `undefined` if the erasure has failed halfway. */
   readonly result: EraseResult | undefined;
 }
