@@ -43,10 +43,12 @@ function listFixedWords(line: string): readonly string[] {
  */
 function listStatuses(line: string): readonly string[] {
   const patterns = [
-    // A short code after a label, as in "exit code 137" or "SQLSTATE 23505", but not in "zip code 90210".
-    /\b(?:status|err(?:no|or(?!:))|exit(?:ed with)?|sqlstate|smtp|http(?:\/[\d.]+)?|(?:(?:status|error|exit|response|with)[ _]?|(?<!\w[ -]))code)[ :="'[(#]+(-?[a-z]{0,2}\d\w{0,4})(?![\w-]|[.:]\d)/gi,
-    // A common HTTP status where messages put one, as in "Error: 401 from the carrier" or "the carrier answered 503".
-    /(?:: |[([]|\b(?:answered|returned|responded|received|said|got|with) )(4[0-2]\d|50\d)(?![\w-]|[.,]\d| ms)/gi,
+    // A short code after a label, as in "exit code 137" or "httpStatus=400".
+    /(?:status(?: of| was)?|\b(?:errno|exit(?:ed with)?|sqlstate|smtp|http(?:\/[\d.]+)?)|(?:status|error|exit|response|ed with)[ _]?code(?: was)?)[ :="'[(]+(-?[a-z]{0,2}\d\w{0,4})(?![\w-]|[.:]\d)/gi,
+    // These labels are also used for products and orders, so only plain digits count, as in "MySQL error 1062".
+    /(?:\berror |"code": ?)(\d{1,5})(?![\w-]|[.:]\d)/gi,
+    // A common HTTP status where messages put one, as in "Error: 401 from the carrier" or "the request failed: 503".
+    /(?:^\w+: |\B[([]|\b(?:answered|returned|response|failed|(?:responded|failed) with(?: a)?) |(?<=(?:fail|request|respon|http).{0,80}): )(4[0-2]\d|5[02]\d)(?![\w-]|[.,:]\d| ms)/gi,
     // These names have the shape of an order's id, such as A1 or INV-00017, so we have to list them.
     /\b(S3|EC2|ORA-\d{5})(?![\w-])/g,
   ];
