@@ -7,6 +7,7 @@
  */
 
 import * as v from 'valibot';
+import { fatal } from '../../core/failures/failure.ts';
 import {
   days,
   formatIsoTime,
@@ -122,6 +123,19 @@ export function periodFields(event: string) {
     since: v.optional(timeField({ label: 'Since', help: since })),
     until: v.optional(timeField({ label: 'Until', help: `only what ${event} before this time` })),
   };
+}
+
+/** @throws Failure `usage-wrong` if the period is empty, which is easy to get wrong with two ages */
+export function resolvePeriod(
+  period: { readonly since?: string | undefined; readonly until?: string | undefined },
+  now: Instant,
+): Record<'since' | 'until', Instant | undefined> {
+  const [since, until] = [resolveTime(period.since, now), resolveTime(period.until, now)];
+  if (since === undefined || until === undefined || since < until) return { since, until };
+  throw fatal(
+    'usage-wrong',
+    `no time is both since ${period.since} and before ${period.until}. Let the period begin earlier than it ends`,
+  );
 }
 
 /** Returns the time that the value of a {@link timeField} stands for. */

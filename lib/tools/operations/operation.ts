@@ -144,15 +144,19 @@ export function defineAction<
  * @param toError - creates the error for a wrong field. `problem` follows the field's name, as in `is required`
  */
 export function parseRequest<Schema extends v.GenericSchema>(
-  { input }: Operation<string, Schema>,
+  operation: Operation<string, Schema>,
   request: unknown,
   toError: (field: string, problem: string) => Error,
 ): v.InferOutput<Schema> {
-  const result = v.safeParse(input, request, { abortEarly: true });
+  const result = v.safeParse(operation.input, request, { abortEarly: true });
   if (result.success) return result.output;
   const [issue] = result.issues;
   const field = v.getDotPath(issue) ?? 'the request';
-  if (issue.expected === 'never') throw toError(field, 'is not known here, so leave it out');
+  if (issue.expected === 'never') {
+    const known = describeOperation(operation).fields.map(({ name }) => name);
+    const choices = known.length > 0 ? `, or use one of ${known.join(', ')}` : '';
+    throw toError(field, `is not known here. Leave it out${choices}`);
+  }
   if (issue.input === undefined) throw toError(field, 'is required');
   const hasOwnMessage = issue.message.startsWith('must ');
   throw toError(

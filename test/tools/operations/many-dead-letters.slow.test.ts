@@ -7,6 +7,7 @@ import type { Instant } from '../../../lib/core/time.ts';
 import { defineQueue, permanent, seconds } from '../../../lib/index.ts';
 import { SqsQueueAdmin } from '../../../lib/tools/operations/aws/queue-admin.ts';
 import { readPages } from '../../../lib/tools/operations/page.ts';
+import { removeDeadLetters } from '../../../lib/tools/operations/queues/redrive.ts';
 import { listWaitingMessages } from '../../../lib/tools/operations/queues/waiting-messages.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
@@ -178,6 +179,29 @@ describe('"Redrive all"', () => {
       expect(shop.local.queue('mails.fifo').deadLetters()).toMatchObject([{ body: '"B1"' }]);
     },
   );
+
+  it("sends a message that fails again only once, although the machine's clock is a little fast", async () => {
+    await using shop = startShop();
+    const getLastResponseTime = () => shop.local.clock.now() as Instant;
+    const { backend, queues } = shop.source;
+    const clock = {
+      ...backend.clock,
+      now: () => (shop.local.clock.now() + 3_000) as Instant,
+      sleep: shop.local.clock.advance,
+    };
+    const source = {
+      ...shop.source,
+      backend: { ...backend, clock },
+      queues: { ...queues, getLastResponseTime },
+    };
+    for (const body of ['A1', 'B1', 'C1']) await shop.fail('mails', body);
+    const { pins } = await previewLetters(source, redrive);
+
+    const removal = { ...redrive, ...pins, rate: 10 };
+    const { message } = await removeDeadLetters(source, removal, { caller: 'script' });
+
+    expect(formatText(message)).toMatch(/^Sent back 3 dead letters\./);
+  });
 
   it("learns SQS's time from its response", async () => {
     const date = 'Tue, 01 Dec 2026 13:00:00 GMT';

@@ -3,7 +3,6 @@
 import * as v from 'valibot';
 import { fatal } from '../../../core/failures/failure.ts';
 import type { JobId } from '../../../core/ids.ts';
-import type { Instant } from '../../../core/time.ts';
 import { statuses } from '../../../jobs/client/list.ts';
 import { readErrorPage, readQueueFailures } from '../failures.ts';
 import {
@@ -12,7 +11,7 @@ import {
   periodFields,
   pinTime,
   reasonField,
-  resolveTime,
+  resolvePeriod,
   textField,
 } from '../fields.ts';
 import { formatCount, formatNumber } from '../format.ts';
@@ -23,6 +22,7 @@ import { readJobs } from '../jobs/list.ts';
 import { isJobId } from '../jobs/rows.ts';
 import { type Call, defineAction, defineList, defineView } from '../operation.ts';
 import type { Source } from '../source.ts';
+import type { Text } from '../text.ts';
 
 const selector = {
   name: v.optional(textField({ label: 'Job name', help: 'the name of the jobs' })),
@@ -52,7 +52,8 @@ export const jobList = defineList({
   refresh: 'list',
   // An address can hold no number, so the console can't lift the bound on its reads with `limit`.
   fields: { ...selector, limit: v.optional(v.number()) },
-  read: (source, input) => readJobs(source, { ...input, ...resolvePeriod(source, input) }),
+  read: (source, input) =>
+    readJobs(source, { ...input, ...resolvePeriod(input, source.backend.clock.now()) }),
 });
 
 const bulkFields = {
@@ -114,7 +115,8 @@ const errorList = defineList({
     ...periodFields('failed, or began to fail,'),
     partition: v.picklist(['failed', 'expected', 'retrying'] as const),
   },
-  read: (source, input) => readErrorPage(source, { ...input, ...resolvePeriod(source, input) }),
+  read: (source, input) =>
+    readErrorPage(source, { ...input, ...resolvePeriod(input, source.backend.clock.now()) }),
 });
 
 const queueFailures = defineView({
@@ -142,11 +144,17 @@ interface BulkInput extends JobFilters<string>, Omit<BulkAction, 'jobs'> {
 async function previewMany(source: Source, input: BulkInput, { caller }: Call) {
   if (!hasFilter(input)) throw fatal('usage-wrong', 'choose a filter, such as a status');
   const now = source.backend.clock.now();
-  const filters = { ...input, ...resolvePeriod(source, input, now) };
+  const filters = { ...input, ...resolvePeriod(input, now) };
   const maxRows = caller === 'console' ? maxConsoleRows : undefined;
   const { jobs, ...preview } = await previewBulkAction(source, { ...input, filters }, maxRows);
   const period = { since: pinTime(input.since, now), until: pinTime(input.until, now) };
-  return { ...preview, pins: { ...period, jobs: [...jobs] } };
+  // A script's output often goes into a log, which must not get the errors' messages.
+  const isShown = (effect: Text) => caller !== 'script' || !preview.quotes.includes(effect);
+  return {
+    ...preview,
+    effects: preview.effects.filter(isShown),
+    pins: { ...period, jobs: [...jobs] },
+  };
 }
 
 function applyMany(
@@ -158,19 +166,5 @@ function applyMany(
     throw fatal('request-invalid', 'the request must have the jobs of its preview');
   return applyBulkAction(source, { ...action, jobs }, (done) =>
     call.onProgress?.(`${formatNumber(done)} of ${formatCount(jobs.length, 'job')}`),
-  );
-}
-
-/** @throws Failure `usage-wrong` if the period is empty, which is easy to get wrong with two ages */
-function resolvePeriod(
-  { backend }: Source,
-  period: JobFilters<string>,
-  now: Instant = backend.clock.now(),
-): Record<'since' | 'until', Instant | undefined> {
-  const [since, until] = [resolveTime(period.since, now), resolveTime(period.until, now)];
-  if (since === undefined || until === undefined || since < until) return { since, until };
-  throw fatal(
-    'usage-wrong',
-    `no time is both since ${period.since} and before ${period.until}. Let the period begin earlier than it ends`,
   );
 }

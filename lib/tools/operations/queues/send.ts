@@ -33,6 +33,8 @@ export async function previewSending(source: Source, request: SendRequest, call:
     button: 'Send',
     effects,
     isPossible: true,
+    // With this id, SQS drops the second message if the action's request is repeated.
+    pins: { id: sending.id },
     sending,
   };
 }

@@ -72,3 +72,16 @@ it('opens a page whose address ends with a slash', async () => {
 
   expect(await page.getByRole('heading', { level: 1 }).textContent()).toContain('webhooks');
 });
+
+it('refuses a bulk action while a filter is typed but not applied', async () => {
+  await using scene = await startScene();
+  const url = await serve(scene.writable);
+  const page = await openTab();
+  await page.goto(`${url}jobs?status=failed`);
+
+  await page.getByRole('textbox', { name: 'Group' }).fill('nobody');
+  await page.getByRole('button', { name: 'Cancel all' }).click();
+
+  await page.getByText('changed a filter without applying it').waitFor();
+  expect(await page.getByRole('dialog').count()).toBe(0);
+});

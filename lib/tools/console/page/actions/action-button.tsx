@@ -36,6 +36,7 @@ export function ActionButton<Name extends ActionName>(props: ActionButtonProps<N
   const applying = useApply();
 
   async function start(): Promise<void> {
+    requireAppliedFilters(request);
     const changes: Partial<Record<string, Partial<Field>>> = (await prepareFields?.()) ?? {};
     const fields = openFields.map((field) => ({ ...field, ...changes[field.name] }));
     const action: Action = { operation, label, request, isRisky, fields, onSubmit };
@@ -63,4 +64,15 @@ export function ActionButton<Name extends ActionName>(props: ActionButtonProps<N
       {opensDialog ? `${label}…` : label}
     </button>
   );
+}
+
+/** A button acts on the filters in the address. If the user has only typed one, it would do more than the page suggests. */
+function requireAppliedFilters(request: object): void {
+  const inputs = [...document.querySelectorAll<HTMLInputElement>('.filters input')];
+  const typed = inputs.find(
+    ({ name, value, defaultValue }) => name in request && value !== defaultValue,
+  );
+  if (typed === undefined) return;
+  typed.focus();
+  throw new Error('You have changed a filter without applying it, so click “Filter” first.');
 }

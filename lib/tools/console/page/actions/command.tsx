@@ -28,6 +28,9 @@ export function Command({ action, request, preview }: CommandProps) {
           it with <code>--write</code>.
         </p>
       )}
+      {isShown && !command && operation.command?.arguments?.[0] === 'name' && (
+        <p>To get a command for the terminal, choose a job name first.</p>
+      )}
       {command && <CommandLine command={command} />}
     </>
   );
