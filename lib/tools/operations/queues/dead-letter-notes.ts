@@ -28,7 +28,7 @@ export function explainOmissions(
     notes.push(
       `the time filter may be wrong for ${formatCount(visit.undated, 'dead letter')} that SQS itself has moved, because SQS records only when a message was sent. To see all such messages, list them with ${isConsole ? 'the error' : '--error'} received-too-often and no time`,
     );
-  if (visit.stop !== undefined) notes.push(explainStop(visit.stop, visit, isConsole));
+  if (visit.stop !== undefined) notes.push(explainStop(visit.stop, visit, selection, isConsole));
   // The console shows whole sentences, whereas the command line prints its remarks without a capital and a full stop.
   return notes.map((note) => [
     isConsole ? `${note.charAt(0).toUpperCase()}${note.slice(1)}.` : note,
@@ -38,11 +38,17 @@ export function explainOmissions(
 function explainStop(
   stop: NonNullable<Visit['stop']>,
   { count, matched, unseen, otherQueues }: Visit,
+  { group }: DeadLetterSelection,
   isConsole: boolean,
 ): string {
+  // With a filter by group, removing the dead letters of other groups would not help.
+  const remedy =
+    group === undefined
+      ? 'To reach the later dead letters of a group, first redrive or purge the earlier ones'
+      : 'Only if this group has more than ten, first redrive or purge its earlier ones';
   switch (stop) {
     case 'hidden':
-      return `the queue has about ${formatCount(count, 'dead letter')}, but SQS did not return them all, so more may match. SQS shows at most ten of each group, and none that somebody else is listing. To reach the later dead letters of a group, first redrive or purge the earlier ones${otherQueues.size > 0 ? ". If those came from another queue, do that under that queue's name" : ''}`;
+      return `the queue has about ${formatCount(count, 'dead letter')}, but SQS did not return them all, so more may match. SQS shows at most ten of each group, and none that somebody else is listing. ${remedy}${otherQueues.size > 0 ? ". If those came from another queue, do that under that queue's name" : ''}`;
     case 'limit':
       return `stopped at ${isConsole ? 'the limit of' : '--limit'} ${matched}, so more dead letters may match. Raise it to include them`;
     case 'passed-over':

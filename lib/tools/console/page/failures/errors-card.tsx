@@ -18,7 +18,7 @@ const wordings = {
   failed: {
     title: 'Failed jobs',
     note: 'They run again only if you retry them. If you cancel them, a consumer may undo their work.',
-    empty: 'No job has failed unexpectedly.',
+    empty: 'No matching job has failed unexpectedly.',
     times: ['First', 'Last'],
   },
   expected: {
@@ -30,7 +30,7 @@ const wordings = {
   retrying: {
     title: 'Retrying jobs',
     note: 'They try again by themselves, unless their queue is paused or the timer has stopped.',
-    empty: 'No job is retrying.',
+    empty: 'No matching job is retrying.',
     times: ['Oldest since', 'Newest since'],
   },
 } as const;
