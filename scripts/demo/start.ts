@@ -61,8 +61,12 @@ async function waitForConsole(): Promise<string> {
 async function submitExamples(consoleUrl: string): Promise<void> {
   const headers = { 'content-type': 'application/json', origin: new URL(consoleUrl).origin };
   for (const { name, key, input } of examples) {
-    const body = JSON.stringify({ kind: 'submit', name, key, input });
-    const response = await fetch(`${consoleUrl}api/actions/job`, { method: 'POST', headers, body });
+    const body = JSON.stringify({ name, key, input: JSON.stringify(input) });
+    const response = await fetch(`${consoleUrl}api/actions/job/submit`, {
+      method: 'POST',
+      headers,
+      body,
+    });
     const { error } = (await response.json()) as { error?: { message: string } };
     if (error !== undefined) console.error(`could not submit "${key}": ${error.message}`);
   }

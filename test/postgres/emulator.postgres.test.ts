@@ -175,9 +175,9 @@ describe('lanekeeper dev', () => {
       /the message \S+ from the PostgreSQL outbox to jobs, so later messages have to wait until it is sent or dropped: row-malformed/,
     );
     expect(await count(shop.pool, '"Invoice"')).toBe(1);
-    expect((await read('postgres')).value).toMatchObject({
+    expect(await read('postgres')).toMatchObject({
       database: shop.name,
-      groups: [
+      items: [
         { target: 'jobs', rows: 1, block: { reason: expect.stringContaining('row-malformed') } },
       ],
     });
