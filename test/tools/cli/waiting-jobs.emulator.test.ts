@@ -17,7 +17,12 @@ async function setUp() {
     lanekeeper,
     readRow: () => readJobRow(backend, id),
     show: async (...flags: string[]) => (await lanekeeper('jobs', 'show', id, ...flags)).stdout,
-    notify: (...args: string[]) => lanekeeper('jobs', 'notify', ...notifyFlags, ...args),
+    notify(...args: string[]) {
+      // An option can have only one value, so a test's own flag replaces the usual one.
+      const given = args.map((arg) => arg.split('=')[0]);
+      const usual = notifyFlags.filter((flag) => !given.includes(flag.split('=')[0]));
+      return lanekeeper('jobs', 'notify', ...usual, ...args);
+    },
   };
 }
 
