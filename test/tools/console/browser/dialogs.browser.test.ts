@@ -79,7 +79,7 @@ it('refuses a bulk action while a filter is typed but not applied', async () => 
   const page = await openTab();
   await page.goto(`${url}jobs?status=failed`);
 
-  await page.getByRole('textbox', { name: 'Group' }).fill('nobody');
+  await page.getByRole('textbox', { name: 'Group', exact: true }).fill('nobody');
   await page.getByRole('button', { name: 'Cancel all' }).click();
 
   await page.getByText('changed a filter without applying it').waitFor();
