@@ -25,7 +25,7 @@ import type { JobRow, PastAttempt, RunningJob } from '../row/job-row.ts';
 /** The `code` of an attempt that an operator has taken away from its worker. */
 export const stoppedByOperator = 'stopped-by-operator';
 
-export const maxKeptAttempts = 10;
+const maxKeptAttempts = 10;
 
 /** We leave longer step names out of `attempts`, because a name may have 1 KB, and ten would bloat the job's row. */
 const maxStepNameLength = 100;
@@ -39,9 +39,16 @@ export function addPastAttempt(
 ): PastAttempt[] {
   const { attempts = [], generation, startedAt, worker } = job;
   const stepField = step !== undefined && step.length <= maxStepNameLength && { step };
-  return [...attempts, { generation, startedAt, endedAt, worker, code, ...stepField }].slice(
-    -maxKeptAttempts,
-  );
+  const earlier = countPastAttempts(job);
+  const countField = earlier !== undefined &&
+    earlier + 1 >= maxKeptAttempts && { count: earlier + 1 };
+  const attempt = { generation, startedAt, endedAt, worker, code, ...stepField, ...countField };
+  return [...attempts, attempt].slice(-maxKeptAttempts);
+}
+
+/** Returns how many of a job's attempts were unsuccessful, or `undefined` if its row doesn't tell. */
+export function countPastAttempts({ attempts = [] }: JobRow): number | undefined {
+  return attempts.length < maxKeptAttempts ? attempts.length : attempts.at(-1)?.count;
 }
 
 /**

@@ -1,6 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { defineJob, hours, minutes, permanent, seconds, transient } from '../../../lib/index.ts';
+import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { createCli } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
@@ -94,5 +96,31 @@ describe("a job's attempts are numbered without gaps", () => {
 
     expect(listNumbers(output)).toEqual([4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
     expect(output).toMatch(/ first .*saved by attempt 1\n.* last [^\n]*saved by attempt 14\n/s);
+  });
+
+  it.each([9, 10, 11, 25])('when %i attempts fail after many polls', async (count) => {
+    const acts = [...Array<Act>(20).fill('poll'), ...Array<Act>(count).fill('throw')];
+    const { show } = await startJob([...acts, 'succeed']);
+
+    const numbers = Array.from({ length: count + 1 }, (_, index) => index + 1);
+    expect(listNumbers(await show())).toEqual(numbers.slice(-11));
+  });
+
+  it('when an earlier release has filled the list without counting', async () => {
+    const { local, retry, show } = await startJob([
+      ...Array<Act>(11).fill('throw'),
+      'fail',
+      'fail',
+    ]);
+    await local.clock.advance(hours(1));
+    const id = createJobId('sync', 'a');
+    const { store } = local.backend;
+    const { attempts: counted = [] } = (await readJobRow(store, id)) ?? {};
+    const key = jobRowKey(id);
+    const attempts = counted.map(({ count: _count, ...attempt }) => attempt);
+    await store.commit([{ table: 'jobs', key, kind: 'update', set: { attempts }, when: [] }]);
+    await retry();
+
+    expect(listNumbers(await show())).toEqual([4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
   });
 });

@@ -5,7 +5,7 @@
  */
 
 import type { Instant } from '../../../core/time.ts';
-import { maxKeptAttempts } from '../../../jobs/engine/history.ts';
+import { countPastAttempts } from '../../../jobs/engine/history.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { listRecords } from '../../../jobs/row/records.ts';
 
@@ -19,10 +19,15 @@ export function numberAttempt(job: JobRow, generation: number, time: Instant): n
   const { attempts = [] } = job;
   const earlier = attempts.filter((attempt) => attempt.generation < generation).length;
   const [oldest] = attempts;
-  if (oldest === undefined || attempts.length < maxKeptAttempts) return earlier + 1;
-  // The list is full, so it may have lost its oldest attempts.
-  if (generation < oldest.generation) return estimateNumber(job, generation, time);
-  return estimateNumber(job, oldest.generation, oldest.endedAt) + earlier;
+  if (oldest === undefined) return 1;
+  const total = countPastAttempts(job);
+  const oldestNumber =
+    total === undefined
+      ? estimateNumber(job, oldest.generation, oldest.endedAt)
+      : total - attempts.length + 1;
+  if (generation >= oldest.generation) return oldestNumber + earlier;
+  // The list may have lost this attempt, which can still have saved a step.
+  return Math.min(estimateNumber(job, generation, time), oldestNumber);
 }
 
 /**
