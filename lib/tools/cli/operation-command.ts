@@ -78,9 +78,8 @@ function toRequest(
   args: readonly string[],
 ): Record<string, unknown> {
   const { fields, command } = describeOperation(operation);
-  const foreign = [...flags.keys()].find(
-    (flag) => !listFlags(operation).some(([own]) => own === flag),
-  );
+  const ownFlags = new Map(listFlags(operation));
+  const foreign = [...flags.keys()].find((flag) => !ownFlags.has(flag));
   if (foreign !== undefined) throw usageError(`--${foreign} doesn't work with these arguments`);
   const entries = fields.map(({ name, kind }) => {
     const position = command?.arguments?.indexOf(name) ?? -1;
@@ -100,11 +99,10 @@ export function parseCommandRequest<Schema extends v.GenericSchema>(
 ): v.InferOutput<Schema> {
   return parseRequest(operation, request, (field, problem) => {
     const isArgument = operation.command?.arguments?.includes(field);
-    const forShell = problem.replace(
-      /^must be JSON, such as (\S+),/,
-      "must be JSON in quotes, such as '$1', or @FILE for a file with JSON,",
-    );
-    return usageError(`${isArgument ? `the ${field}` : `--${toFlag(field)}`} ${forShell}`);
+    const name = isArgument ? `the ${field}` : `--${toFlag(field)}`;
+    const { kind } = describeOperation(operation).fields.find((each) => each.name === field) ?? {};
+    const advice = kind === 'json' ? '. Put it in quotes, or pass @FILE for a file with JSON' : '';
+    return usageError(`${name} ${problem}${advice}`);
   });
 }
 

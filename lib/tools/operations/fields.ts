@@ -46,6 +46,11 @@ export function textField(wording: Wording) {
   return v.pipe(filledText, v.metadata({ ...wording, kind: 'text' }));
 }
 
+/** An optional text that narrows a list or an action. */
+export function filterField(wording: Wording) {
+  return v.optional(textField(wording));
+}
+
 export function bodyField(wording: Wording) {
   return v.pipe(filledText, v.metadata({ ...wording, kind: 'body' }));
 }
@@ -62,7 +67,7 @@ export function jsonField(wording: Wording) {
     text,
     v.check(
       (json) => parse(json) !== undefined,
-      (issue) => `must be JSON, such as {"id":"7"}, got ${String(issue.input).slice(0, 80)}`,
+      (issue) => `must be JSON such as {"id":"7"}, got ${String(issue.input).slice(0, 80)}`,
     ),
     v.transform((json): unknown => parse(json)),
     v.metadata({ placeholder: 'JSON', ...wording, kind: 'json' }),
@@ -125,9 +130,15 @@ export function periodFields(event: string) {
   };
 }
 
+/** The values of the {@link periodFields}. */
+interface TypedPeriod {
+  readonly since?: string | undefined;
+  readonly until?: string | undefined;
+}
+
 /** @throws Failure `usage-wrong` if the period is empty, which is easy to get wrong with two ages */
 export function resolvePeriod(
-  period: { readonly since?: string | undefined; readonly until?: string | undefined },
+  period: TypedPeriod,
   now: Instant,
 ): Record<'since' | 'until', Instant | undefined> {
   const [since, until] = [resolveTime(period.since, now), resolveTime(period.until, now)];
@@ -147,8 +158,14 @@ export function resolveTime(time: string | undefined, now: Instant): Instant | u
   return /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(time) ? parseIsoTime(time) : undefined;
 }
 
-/** Turns an age into an ISO time, so that it means the same when an action is applied or a command is pasted later. */
-export function pinTime(time: string | undefined, now: Instant): string | undefined {
-  const instant = resolveTime(time, now);
-  return instant === undefined ? undefined : formatIsoTime(instant);
+/** Turns ages into ISO times, so that they mean the same when an action is applied or a command is pasted later. */
+export function pinPeriod(
+  period: TypedPeriod,
+  now: Instant,
+): Record<'since' | 'until', string | undefined> {
+  function pin(time: string | undefined): string | undefined {
+    const instant = resolveTime(time, now);
+    return instant === undefined ? undefined : formatIsoTime(instant);
+  }
+  return { since: pin(period.since), until: pin(period.until) };
 }

@@ -1,3 +1,4 @@
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { Text } from './text.ts';
 
 /** A part of a list. A page can be short, or even empty, although more pages follow. */
@@ -7,6 +8,14 @@ export interface Page<Item> {
   readonly next: string | undefined;
   /** Why the list may leave out items that no later page has either, and how to reach them. One sentence each. */
   readonly incomplete: readonly Text[];
+}
+
+/** Creates the error for an `after` that is no `next` of its list, for example because the list has changed. */
+export function refusePage(after: string | undefined): Failure {
+  return fatal(
+    'page-invalid',
+    `this list has no page after ${JSON.stringify(after)}. Open its first page again`,
+  );
 }
 
 /** Reads one page after the other, for as long as the caller continues. */

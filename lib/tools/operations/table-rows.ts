@@ -12,7 +12,7 @@ import { isSet, marshall, unmarshall } from '../../core/values/dynamodb-json.ts'
 import { formatStoredNumber, isNumeric } from '../../core/values/dynamodb-number.ts';
 import { isBytes } from '../../core/values/json.ts';
 import { isUserRow } from '../../jobs/tables/reader.ts';
-import type { Page } from './page.ts';
+import { type Page, refusePage } from './page.ts';
 import type { Memory } from './source.ts';
 
 /** A row has a cell for each column. The cell is `null` if the row doesn't have that attribute. */
@@ -71,8 +71,8 @@ function containsText(row: Row, text: string | undefined): boolean {
 function parseCursor(after: string | undefined): Row | undefined {
   try {
     return after === undefined ? undefined : (unmarshall(JSON.parse(after)) as Row);
-  } catch (cause) {
-    throw fatal('request-invalid', 'the address names no page of this table', { cause });
+  } catch {
+    throw refusePage(after);
   }
 }
 

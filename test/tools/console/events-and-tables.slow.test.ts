@@ -292,6 +292,6 @@ describe('the rows of a table', () => {
     expect(rows.map(([pk]) => JSON.parse(pk))).toEqual(keys);
     expect((await get('tables', { text: 'ROW-1999' })).data.items).toEqual([rows.at(-1)]);
     expect((await get('tables', { table: 'other' })).error.code).toBe('name-unknown');
-    expect((await get('tables', { after: 'x' })).error.code).toBe('request-invalid');
+    expect((await get('tables', { after: 'x' })).error.code).toBe('page-invalid');
   });
 });

@@ -1,7 +1,7 @@
 // Suggests the commands that follow `lanekeeper dead-letters list`.
 
 import { formatCommand } from '../../operations/action.ts';
-import { pinTime } from '../../operations/fields.ts';
+import { pinPeriod } from '../../operations/fields.ts';
 import type { DeadLetterFilters } from '../../operations/queues/dead-letters.ts';
 import type { Source } from '../../operations/source.ts';
 import type { Hint } from '../hints.ts';
@@ -38,8 +38,7 @@ export function suggestRepair(
       id,
       group,
       error,
-      since: pinTime(since, now),
-      until: pinTime(until, now),
+      ...pinPeriod({ since, until }, now),
     }),
   };
   if (id !== undefined)

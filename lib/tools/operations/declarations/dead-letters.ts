@@ -1,26 +1,24 @@
 // The operations on dead letters. The list, the redrive and the purge have the same filters.
 
 import * as v from 'valibot';
-import { countField, flagField, periodFields, textField } from '../fields.ts';
+import { countField, filterField, flagField, periodFields } from '../fields.ts';
 import { defineAction, defineList } from '../operation.ts';
 import { listDeadLetters } from '../queues/dead-letter-list.ts';
 import { previewRemoval, removeDeadLetters } from '../queues/redrive.ts';
 import { groupFilter, queueField } from './queues.ts';
 
 const defineIdFilter = (help: string) =>
-  v.optional(textField({ label: 'Message id', placeholder: 'ID', help }));
+  filterField({ label: 'Message id', placeholder: 'ID', help });
 
 const filters = {
   queue: queueField,
   id: defineIdFilter('only the message with this id'),
   group: groupFilter,
-  error: v.optional(
-    textField({
-      label: 'Error',
-      placeholder: 'ERROR',
-      help: 'only messages that failed with this error',
-    }),
-  ),
+  error: filterField({
+    label: 'Error',
+    placeholder: 'ERROR',
+    help: 'only messages that failed with this error',
+  }),
   ...periodFields('failed'),
 };
 

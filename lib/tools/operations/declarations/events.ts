@@ -1,7 +1,7 @@
 // The operations on the two outboxes: the events in the jobs' rows, and the messages in PostgreSQL.
 
 import * as v from 'valibot';
-import { countField, periodFields, textField } from '../fields.ts';
+import { countField, filterField, periodFields, textField } from '../fields.ts';
 import { defineAction, defineList } from '../operation.ts';
 import { applyDropEvent, previewDropEvent } from '../outbox/drop-event.ts';
 import { applyResend, listLateEvents, previewResend } from '../outbox/late-events.ts';
@@ -12,12 +12,17 @@ import {
 } from '../outbox/postgres-messages.ts';
 import { applyReplay, previewReplay, type SendReplay } from '../outbox/replay.ts';
 
-const optionalText = (label: string, placeholder: string, help: string) =>
-  v.optional(textField({ label, placeholder, help }));
-
 const jobFilters = {
-  name: optionalText('Job name', 'NAME', 'only events of the jobs with this name'),
-  key: optionalText('Job key', 'KEY', 'only events of a job with this key'),
+  name: filterField({
+    label: 'Job name',
+    placeholder: 'NAME',
+    help: 'only events of the jobs with this name',
+  }),
+  key: filterField({
+    label: 'Job key',
+    placeholder: 'KEY',
+    help: 'only events of a job with this key',
+  }),
 };
 
 export const lateEvents = defineList({
@@ -55,14 +60,18 @@ export const replayEvents = defineAction({
   isRisky: true,
   fields: {
     ...jobFilters,
-    group: optionalText('Group', 'KEY', 'only events of this group'),
+    group: filterField({ label: 'Group', placeholder: 'KEY', help: 'only events of this group' }),
     ...periodFields('happened'),
-    for: optionalText('Only for these consumers (--for)', 'A,B', 'only for these consumers'),
-    as: optionalText(
-      'Repeat processed events under this label (--as)',
-      'LABEL',
-      'also repeat events that the consumers have already processed',
-    ),
+    for: filterField({
+      label: 'Only for these consumers (--for)',
+      placeholder: 'A,B',
+      help: 'only for these consumers',
+    }),
+    as: filterField({
+      label: 'Repeat processed events under this label (--as)',
+      placeholder: 'LABEL',
+      help: 'also repeat events that the consumers have already processed',
+    }),
     rate: v.optional(
       countField({ label: 'Events per second', help: 'maximum events per second' }),
       '100',
@@ -79,12 +88,16 @@ export const postgresGroups = defineList({
   command: { name: 'outbox list --postgres' },
   refresh: 'list',
   fields: {
-    target: optionalText(
-      'Queue or topic',
-      'NAME',
-      'only messages in PostgreSQL for this queue or topic',
-    ),
-    group: optionalText('Group', 'KEY', 'only messages in PostgreSQL of this group'),
+    target: filterField({
+      label: 'Queue or topic',
+      placeholder: 'NAME',
+      help: 'only messages in PostgreSQL for this queue or topic',
+    }),
+    group: filterField({
+      label: 'Group',
+      placeholder: 'KEY',
+      help: 'only messages in PostgreSQL of this group',
+    }),
   },
   read: listWaitingGroups,
 });

@@ -1,9 +1,7 @@
 // The operations on groups, limits and failing messages.
 
 import * as v from 'valibot';
-import type { JobId } from '../../../core/ids.ts';
-import { statuses } from '../../../jobs/client/list.ts';
-import { choiceField, reasonField, textField } from '../fields.ts';
+import { choiceField, filterField, reasonField, textField } from '../fields.ts';
 import {
   applyGroupAction,
   type GroupVerb,
@@ -14,22 +12,27 @@ import { readGroups } from '../groups-and-limits/job-groups.ts';
 import { readLimits } from '../groups-and-limits/limits.ts';
 import { defineAction, defineList, defineView } from '../operation.ts';
 import { readFailingPage, readMessageError } from '../queues/failing-messages.ts';
-
-const filter = (label: string, help: string) => v.optional(textField({ label, help }));
+import { seenJob } from './seen-job.ts';
 
 const groups = defineList({
   name: 'groups',
   refresh: 'list',
   fields: {
-    name: filter('Name', 'only the groups of this job, or with this group name'),
-    key: filter('Group', 'only the group with exactly this key'),
+    name: filterField({
+      label: 'Name',
+      help: 'only the groups of this job, or with this group name',
+    }),
+    key: filterField({ label: 'Group', help: 'only the group with exactly this key' }),
     status: v.optional(
       choiceField(['blocked', 'waiting'] as const, {
         label: 'Status',
         help: 'only the groups that a failed job blocks, or only the others',
       }),
     ),
-    error: filter('Error', 'only the groups whose first job has an error with this name or id'),
+    error: filterField({
+      label: 'Error',
+      help: 'only the groups whose first job has an error with this name or id',
+    }),
   },
   read: (source, query) => readGroups(source, query),
 });
@@ -48,12 +51,6 @@ export const showGroup = defineView({
   refresh: 'detail',
   fields: groupFields,
   read: (source, query) => readGroup(source, query),
-});
-
-const seenJob = v.object({
-  id: v.custom<JobId>((id) => typeof id === 'string'),
-  generation: v.number(),
-  status: v.picklist(statuses),
 });
 
 export const retryGroup = defineGroupAction('retry');
@@ -79,8 +76,11 @@ const limits = defineList({
   name: 'limits',
   refresh: 'list',
   fields: {
-    name: filter('Limit', 'only this limit'),
-    key: filter('Key', 'only exactly this key of a limit, even if no job waits for it'),
+    name: filterField({ label: 'Limit', help: 'only this limit' }),
+    key: filterField({
+      label: 'Key',
+      help: 'only exactly this key of a limit, even if no job waits for it',
+    }),
   },
   read: (source, query) => readLimits(source, query),
 });
@@ -89,9 +89,12 @@ const failingMessages = defineList({
   name: 'failing-messages',
   refresh: 'list',
   fields: {
-    name: filter('Queue', 'only the messages of this queue or consumer'),
-    group: filter('Group or message id', 'only the messages with exactly this group or id'),
-    error: filter('Error', 'only the messages whose error has this name'),
+    name: filterField({ label: 'Queue', help: 'only the messages of this queue or consumer' }),
+    group: filterField({
+      label: 'Group or message id',
+      help: 'only the messages with exactly this group or id',
+    }),
+    error: filterField({ label: 'Error', help: 'only the messages whose error has this name' }),
   },
   read: (source, query) => readFailingPage(source, query),
 });

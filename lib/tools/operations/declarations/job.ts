@@ -2,8 +2,14 @@
 
 import * as v from 'valibot';
 import type { JobId } from '../../../core/ids.ts';
-import { statuses } from '../../../jobs/client/list.ts';
-import { choiceField, flagField, jsonField, reasonField, textField } from '../fields.ts';
+import {
+  choiceField,
+  filterField,
+  flagField,
+  jsonField,
+  reasonField,
+  textField,
+} from '../fields.ts';
 import { applyJobAction } from '../jobs/actions/actions.ts';
 import { applyErasure, previewErasure } from '../jobs/actions/erase.ts';
 import { applyOnJob, previewOnJob, previewReset } from '../jobs/actions/named-job.ts';
@@ -13,6 +19,7 @@ import { readJobData } from '../jobs/data.ts';
 import { readJob } from '../jobs/details.ts';
 import { defineAction, defineList, defineView } from '../operation.ts';
 import { joinSentences, link } from '../text.ts';
+import { seenState } from './seen-job.ts';
 
 const jobId = v.pipe(
   textField({ label: 'Job', help: "the job's id" }),
@@ -42,7 +49,7 @@ const children = defineList({
   refresh: 'list',
   fields: {
     id: jobId,
-    step: v.optional(textField({ label: 'Step', help: 'only the children of this step' })),
+    step: filterField({ label: 'Step', help: 'only the children of this step' }),
     outcome: v.optional(
       choiceField(childOutcomes, { label: 'Outcome', help: 'only the children with this outcome' }),
     ),
@@ -71,13 +78,7 @@ const jobFields = {
   key: v.optional(textField({ label: 'Key', help: "the job's key" })),
 };
 
-/** The job's state on the page or in the preview. If that state has changed since, the action does nothing. */
-const seen = v.optional(
-  v.strictObject({
-    generation: v.number(),
-    status: v.picklist(statuses),
-  }),
-);
+const seen = v.optional(seenState);
 
 const reasonHelp = 'your reason, which is saved in the job';
 const reason = reasonField(reasonHelp);

@@ -2,14 +2,13 @@
 
 import * as v from 'valibot';
 import { fatal } from '../../../core/failures/failure.ts';
-import type { JobId } from '../../../core/ids.ts';
-import { statuses } from '../../../jobs/client/list.ts';
 import { readErrorPage, readQueueFailures } from '../failures.ts';
 import {
   choiceField,
+  filterField,
   flagField,
   periodFields,
-  pinTime,
+  pinPeriod,
   reasonField,
   resolvePeriod,
   textField,
@@ -19,10 +18,10 @@ import { applyBulkAction, previewBulkAction } from '../jobs/actions/bulk.ts';
 import type { BulkAction, BulkOutcome, SeenJob } from '../jobs/actions/requests.ts';
 import { hasFilter, type JobFilters, retriedStatuses, statusFilters } from '../jobs/filters.ts';
 import { readJobs } from '../jobs/list.ts';
-import { isJobId } from '../jobs/rows.ts';
 import { type Call, defineAction, defineList, defineView } from '../operation.ts';
 import type { Source } from '../source.ts';
 import type { Text } from '../text.ts';
+import { seenJob } from './seen-job.ts';
 
 const selector = {
   name: v.optional(textField({ label: 'Job name', help: 'the name of the jobs' })),
@@ -33,17 +32,13 @@ const selector = {
       help: `one of ${statusFilters.join(', ')}`,
     }),
   ),
-  error: v.optional(
-    textField({
-      label: 'Error',
-      placeholder: 'ERROR',
-      help: 'only the error with this id, such as TypeError.56f223, or all errors with this name, such as TypeError',
-    }),
-  ),
+  error: filterField({
+    label: 'Error',
+    placeholder: 'ERROR',
+    help: 'only the error with this id, such as TypeError.56f223, or all errors with this name, such as TypeError',
+  }),
   ...periodFields('failed or last changed'),
-  group: v.optional(
-    textField({ label: 'Group', placeholder: 'KEY', help: 'only jobs of this group' }),
-  ),
+  group: filterField({ label: 'Group', placeholder: 'KEY', help: 'only jobs of this group' }),
 };
 
 export const jobList = defineList({
@@ -60,15 +55,7 @@ const bulkFields = {
   ...selector,
   reason: reasonField('your reason, which is saved in the job'),
   /** The jobs of the preview. The action changes no others. */
-  jobs: v.optional(
-    v.array(
-      v.strictObject({
-        id: v.custom<JobId>((id) => typeof id === 'string' && isJobId(id)),
-        generation: v.number(),
-        status: v.picklist(statuses),
-      }),
-    ),
-  ),
+  jobs: v.optional(v.array(seenJob)),
 };
 
 export const retryJobs = defineAction({
@@ -103,7 +90,7 @@ export const cancelJobs = defineAction({
 });
 
 const failureFields = {
-  name: v.optional(textField({ label: 'Name', help: 'only this job or queue' })),
+  name: filterField({ label: 'Name', help: 'only this job or queue' }),
   hasMessages: flagField({ label: 'Messages', help: 'include the messages of the errors' }),
 };
 
@@ -147,7 +134,7 @@ async function previewMany(source: Source, input: BulkInput, { caller }: Call) {
   const filters = { ...input, ...resolvePeriod(input, now) };
   const maxRows = caller === 'console' ? maxConsoleRows : undefined;
   const { jobs, ...preview } = await previewBulkAction(source, { ...input, filters }, maxRows);
-  const period = { since: pinTime(input.since, now), until: pinTime(input.until, now) };
+  const period = pinPeriod(input, now);
   // A script's output often goes into a log, which must not get the errors' messages.
   const isShown = (effect: Text) => caller !== 'script' || !preview.quotes.includes(effect);
   return {

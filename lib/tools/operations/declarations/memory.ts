@@ -1,7 +1,6 @@
 // The operations that show the contents of the tables that `lanekeeper dev` simulates in memory.
 
-import * as v from 'valibot';
-import { textField } from '../fields.ts';
+import { filterField } from '../fields.ts';
 import { requireMemory } from '../memory.ts';
 import { defineList } from '../operation.ts';
 import { listTableRows } from '../table-rows.ts';
@@ -10,8 +9,8 @@ const tables = defineList({
   name: 'tables',
   refresh: 'list',
   fields: {
-    table: v.optional(textField({ label: 'Table', help: 'the table to show, if not the first' })),
-    text: v.optional(textField({ label: 'Contains', help: 'only rows with this text in a value' })),
+    table: filterField({ label: 'Table', help: 'the table to show, if not the first' }),
+    text: filterField({ label: 'Contains', help: 'only rows with this text in a value' }),
   },
   read: async (source, query) => listTableRows(requireMemory(source), query),
 });

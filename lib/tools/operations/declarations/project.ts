@@ -1,7 +1,6 @@
 // The operations that look at a whole project.
 
-import * as v from 'valibot';
-import { textField } from '../fields.ts';
+import { filterField, textField } from '../fields.ts';
 import { search } from '../jobs/search.ts';
 import { defineList, defineView } from '../operation.ts';
 import { readOverview } from '../overview.ts';
@@ -10,7 +9,7 @@ export const overview = defineView({
   name: 'overview',
   command: { name: 'status', arguments: ['name'] as const },
   refresh: 'overview',
-  fields: { name: v.optional(textField({ label: 'Name', help: 'only this job or queue' })) },
+  fields: { name: filterField({ label: 'Name', help: 'only this job or queue' }) },
   read: (source, { name }) => readOverview(source, name),
 });
 

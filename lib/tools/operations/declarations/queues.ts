@@ -1,7 +1,7 @@
 // The operations on queues.
 
 import * as v from 'valibot';
-import { bodyField, textField } from '../fields.ts';
+import { bodyField, filterField, textField } from '../fields.ts';
 import { defineAction, defineList, defineView } from '../operation.ts';
 import { applyPauseAction, previewPauseAction } from '../queues/pause.ts';
 import { listQueues, readQueue } from '../queues/queues.ts';
@@ -11,17 +11,17 @@ import { listWaitingMessages } from '../queues/waiting-messages.ts';
 
 export const queueField = textField({ label: 'Queue', help: 'a job, a queue or a consumer' });
 
-export const groupFilter = v.optional(
-  textField({ label: 'Group', placeholder: 'KEY', help: 'only messages of this group' }),
-);
+export const groupFilter = filterField({
+  label: 'Group',
+  placeholder: 'KEY',
+  help: 'only messages of this group',
+});
 
 const queues = defineList({
   name: 'queues',
   refresh: 'list',
   fields: {
-    name: v.optional(
-      textField({ label: 'Name contains', help: 'a part of the name of a queue or its job' }),
-    ),
+    name: filterField({ label: 'Name contains', help: 'a part of the name of a queue or its job' }),
   },
   read: listQueues,
 });

@@ -1,7 +1,6 @@
 // The operations on schedules.
 
-import * as v from 'valibot';
-import { textField } from '../fields.ts';
+import { filterField } from '../fields.ts';
 import { checkJobName } from '../jobs/find-job.ts';
 import { defineList } from '../operation.ts';
 import { listSchedules } from '../schedules.ts';
@@ -10,7 +9,7 @@ const schedules = defineList({
   name: 'schedules',
   refresh: 'list',
   fields: {
-    name: v.optional(textField({ label: 'Job name', help: 'only the schedules of this job' })),
+    name: filterField({ label: 'Job name', help: 'only the schedules of this job' }),
   },
   async read(source, query) {
     if (query.name !== undefined) await checkJobName(source, query.name);

@@ -7,7 +7,7 @@
  * listed twice only if it has jobs in two windows.
  */
 
-import { fatal, isFailure } from '../../../core/failures/failure.ts';
+import { isFailure } from '../../../core/failures/failure.ts';
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
 import { type DuePartition, listDueKeys } from '../../../core/stored/index-keys.ts';
@@ -16,7 +16,7 @@ import { dueIndex } from '../../../core/stored/names.ts';
 import { toFields } from '../../../core/values/fields.ts';
 import { formatError } from '../format.ts';
 import { itemsPerShard, queryRows } from '../indexes.ts';
-import type { Page } from '../page.ts';
+import { type Page, refusePage } from '../page.ts';
 import { say, type Text } from '../text.ts';
 
 /** A list consists of sections, such as the blocked groups and then the others. Each has its longest wait first. */
@@ -80,8 +80,7 @@ const formatCursor = ({ section, from, position }: Cursor): string =>
 
 function parseCursor(after = '0/0/'): Cursor {
   const [, section, from, position] = /^(\d)\/(\d{1,16})\/(.*)$/.exec(after) ?? [];
-  if (position === undefined)
-    throw fatal('request-invalid', 'the list has no such page. Begin again at its first page');
+  if (position === undefined) throw refusePage(after);
   return { section: Number(section), from: Number(from), position };
 }
 

@@ -7,7 +7,7 @@ import { childBatchSize } from '../../../core/stored/child-keys.ts';
 import { readChildBatches } from '../../../jobs/row/child-batches.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatCount, pickVerb } from '../format.ts';
-import type { Page } from '../page.ts';
+import { type Page, refusePage } from '../page.ts';
 import type { JobSource } from '../source.ts';
 import { listPresent, say } from '../text.ts';
 import { listChildSteps } from './children.ts';
@@ -32,7 +32,7 @@ interface ChildQuery {
 /** A page ends at the first of these limits. Looking through 10,000 children takes about 130 read units. */
 const maxPerPage = { matches: 25, children: 10_000, steps: 50 } as const;
 
-/** @throws Failure `job-missing`, `name-unknown` or `request-invalid` */
+/** @throws Failure `job-missing`, `name-unknown` or `page-invalid` */
 export async function listChildren(
   { backend: { store, clock } }: JobSource,
   query: ChildQuery,
@@ -85,10 +85,6 @@ function listRemainingSteps(parent: JobRow, { step: name, after }: ChildQuery) {
     throw fatal('name-unknown', `the job has started no children in a step named "${name}"`);
   const [, hash, index = 0] = /^(.+):(\d+)$/.exec(after ?? '') ?? [];
   const start = after === undefined ? 0 : steps.findIndex(({ step }) => step === hash);
-  if (start === -1)
-    throw fatal(
-      'request-invalid',
-      'this page of the list no longer exists, so open the list again',
-    );
+  if (start === -1) throw refusePage(after);
   return steps.slice(start).map(({ step }, i) => ({ step, first: i === 0 ? Number(index) : 0 }));
 }

@@ -13,7 +13,7 @@ import {
   type ReplaySettings,
 } from '../../../jobs/outbox/replay.ts';
 import { type ActionOutcome, formatCommand } from '../action.ts';
-import { pinTime } from '../fields.ts';
+import { pinPeriod } from '../fields.ts';
 import { formatCount, formatError, formatNumber } from '../format.ts';
 import { checkJobName, findJob } from '../jobs/find-job.ts';
 import { isJobId } from '../jobs/rows.ts';
@@ -90,7 +90,7 @@ function explainOneJob(source: Source, request: ReplayRequest): Text {
 async function selectEvents(source: Source, request: ReplayRequest) {
   const { key, group, as, rate } = request;
   const now = source.backend.clock.now();
-  const period = { since: pinTime(request.since, now), until: pinTime(request.until, now) };
+  const period = pinPeriod(request, now);
   // The request selects either one job, or all jobs with a name.
   const job = namesOneJob(request) ? (await findJob(source, [request.name, key])).id : undefined;
   const name = job === undefined ? request.name : undefined;
