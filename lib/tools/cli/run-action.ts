@@ -52,6 +52,25 @@ export async function runAction<
   return options.printOutcome?.(outcome, preview) ?? printOutcome(deployment, subject, outcome);
 }
 
+/** Runs an action that never asks. Only a dry run needs its preview, which would otherwise repeat the action's reads. */
+export async function runSafeAction<
+  Schema extends v.GenericSchema,
+  Previewed extends ActionPreview<object>,
+  Outcome extends ActionOutcome,
+>(
+  deployment: Deployment,
+  action: Action<string, Schema, Previewed, Outcome>,
+  request: v.InferInput<Schema> & object,
+  options: Omit<RunOptions<Previewed, Outcome>, 'printOutcome'> & {
+    printOutcome?(outcome: Outcome): CommandResult;
+  },
+): Promise<CommandResult> {
+  if (options['dry-run']) return runAction(deployment, action, request, options);
+  const input = parseCommandRequest(action, request);
+  const outcome = await action.apply(deployment.source, input, createCall(deployment));
+  return options.printOutcome?.(outcome) ?? printOutcome(deployment, options.subject, outcome);
+}
+
 function printPreview(
   deployment: Deployment,
   subject: object,

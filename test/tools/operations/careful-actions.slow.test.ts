@@ -1,5 +1,5 @@
 import { defineJob, defineQueue } from 'lanekeeper';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { noteJobName } from '../../../lib/jobs/outbox/undeployed-jobs.ts';
@@ -7,6 +7,7 @@ import { retryJobs } from '../../../lib/tools/operations/declarations/jobs.ts';
 import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';
 import { previewSending, sendMessage } from '../../../lib/tools/operations/queues/send.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
+import { createCli } from '../../support/cli.ts';
 import { startLocalSource } from '../../support/local-source.ts';
 
 const invoice = defineJob({
@@ -62,4 +63,17 @@ it('delivers one message if the request to send it is repeated', async () => {
   await local.runUntilIdle();
 
   expect(bodies).toEqual([7]);
+});
+
+it('reads a queue only once to send a message from the command line', async () => {
+  const orders = defineQueue({ name: 'orders', schema: z.number(), async handle() {} });
+  const started = startLocalSource({ queues: [orders] });
+  await using local = started.local;
+  const describe = vi.fn(started.source.queues.describe);
+  const run = createCli({ ...started.source, queues: { ...started.source.queues, describe } });
+
+  expect(await run('queues send orders 7 --group a')).toMatchObject({ code: 0 });
+  await local.runUntilIdle();
+
+  expect(describe).toHaveBeenCalledTimes(1);
 });

@@ -7,7 +7,7 @@ import type { PauseAction } from '../../operations/queues/views.ts';
 import { type Command, queueArgument } from '../command.ts';
 import { actionOptions, connect, type Deployment } from '../deployment.ts';
 import { defineOperationCommand } from '../operation-command.ts';
-import { runAction } from '../run-action.ts';
+import { runSafeAction } from '../run-action.ts';
 
 const notes = {
   pause: `The command disables the queue's event source mapping in Lambda. Invocations
@@ -36,7 +36,7 @@ function definePauseCommand(kind: PauseAction['kind']): Command {
     async run(shell, { options, toRequest }) {
       const { queue } = toRequest(action);
       const deployment = await connect(shell, options);
-      const result = await runAction(
+      const result = await runSafeAction(
         deployment,
         action,
         { queue },

@@ -4,7 +4,7 @@ import type { Sending } from '../../operations/queues/send.ts';
 import type { CommandResult } from '../command.ts';
 import { actionOptions, connect } from '../deployment.ts';
 import { defineOperationCommand } from '../operation-command.ts';
-import { runAction } from '../run-action.ts';
+import { runSafeAction } from '../run-action.ts';
 
 export const queuesSend = defineOperationCommand({
   operations: [sendToQueue] as const,
@@ -30,7 +30,7 @@ the queue's schema. To start a job, use "lanekeeper jobs submit" instead.`,
       ]);
       return 'succeeded';
     }
-    return runAction(deployment, sendToQueue, request, {
+    return runSafeAction(deployment, sendToQueue, request, {
       ...options,
       subject: { name },
       printPreview: ({ sending }) => print(sending),
