@@ -101,7 +101,10 @@ export function parseCommandRequest<Schema extends v.GenericSchema>(
     const isArgument = operation.command?.arguments?.includes(field);
     const name = isArgument ? `the ${field}` : `--${toFlag(field)}`;
     const { kind } = describeOperation(operation).fields.find((each) => each.name === field) ?? {};
-    const advice = kind === 'json' ? '. Put it in quotes, or pass @FILE for a file with JSON' : '';
+    const advice =
+      kind === 'json'
+        ? '. In a shell, JSON needs quotes, unless it is in a file that you pass as @FILE'
+        : '';
     return usageError(`${name} ${problem}${advice}`);
   });
 }

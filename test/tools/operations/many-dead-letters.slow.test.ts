@@ -174,7 +174,7 @@ describe('"Redrive all"', () => {
       const { message } = await removeLetters(source, { ...redrive, ...pins });
 
       expect(formatText(message)).toBe(
-        'Sent back 1 dead letter. 1 dead letter arrived after the preview, and stayed.',
+        'Sent back 1 dead letter. 1 dead letter arrived after the preview, and stayed. Messages that were just sent back may have failed again, so look at the dead letters before another redrive.',
       );
       expect(shop.local.queue('mails.fifo').deadLetters()).toMatchObject([{ body: '"B1"' }]);
     },

@@ -73,15 +73,41 @@ it('opens a page whose address ends with a slash', async () => {
   expect(await page.getByRole('heading', { level: 1 }).textContent()).toContain('webhooks');
 });
 
-it('refuses a bulk action while a filter is typed but not applied', async () => {
-  await using scene = await startScene();
-  const url = await serve(scene.writable);
-  const page = await openTab();
-  await page.goto(`${url}jobs?status=failed`);
+it.each([
+  ['jobs?status=failed', 'jobs', 'group', 'Cancel all'],
+  [sceneAddresses['dead-letters'], 'dead-letters', 'group', 'Purge all'],
+  [sceneAddresses.events, 'events', 'key', 'Resend now'],
+])(
+  'refuses a bulk action on %s while a filter is typed but not applied',
+  async (address, list, field, button) => {
+    await using scene = await startScene();
+    const url = await serve(scene.writable);
+    const page = await openTab();
+    await page.goto(url + address);
 
-  await page.getByRole('textbox', { name: 'Group', exact: true }).fill('nobody');
-  await page.getByRole('button', { name: 'Cancel all' }).click();
+    await page.locator(`[data-operation=${list}] [name=${field}]`).fill('nobody');
+    await page.getByRole('button', { name: button }).click();
 
-  await page.getByText('changed a filter without applying it').waitFor();
-  expect(await page.getByRole('dialog').count()).toBe(0);
-});
+    await page.getByText('changed a filter without applying it').waitFor();
+    expect(await page.getByRole('dialog').count()).toBe(0);
+  },
+);
+
+it.each([
+  [sceneAddresses['dead-letters'], 'messages', 'group', 'Redrive all'],
+  [sceneAddresses.events, 'events', 'key', 'Drop'],
+])(
+  'lets a button on %s act if the typed filter is none of its own',
+  async (address, list, field, button) => {
+    await using scene = await startScene();
+    const url = await serve(scene.dev);
+    const page = await openTab();
+    await page.goto(url + address);
+
+    await page.locator(`[data-operation=${list}] [name=${field}]`).fill('nobody');
+    await page.getByRole('button', { name: button }).click();
+
+    await page.getByRole('dialog').waitFor();
+    expect(await page.getByRole('region', { name: 'Result' }).textContent()).toBe('');
+  },
+);

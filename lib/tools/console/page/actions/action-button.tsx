@@ -7,7 +7,7 @@
 
 import { useMutation } from '@tanstack/preact-query';
 import type { LucideIcon } from 'lucide-preact';
-import type { ActionName, Request } from '../api.ts';
+import type { ActionName, ReadName, Request } from '../api.ts';
 import { useOverlays } from '../shell/overlays.tsx';
 import { useOperation, useSource } from '../shell/source.ts';
 import { type Action, type Field, fetchPreview, useApply } from './action.ts';
@@ -20,6 +20,8 @@ interface ActionButtonProps<Name extends ActionName> extends Pick<Action, 'label
   readonly operation: Name;
   /** The dialog asks for each field of the operation that is no key of this object, even a key without a value. */
   readonly request: { readonly [Key in keyof Request<Name>]?: Request<Name>[Key] | undefined };
+  /** The list on whose filters the button acts, if it acts on many items. */
+  readonly list?: ReadName | undefined;
   /** Is called at the click. */
   readonly prepareFields?: () => FieldChanges<Name> | Promise<FieldChanges<Name>>;
   readonly Icon?: LucideIcon | undefined;
@@ -36,7 +38,7 @@ export function ActionButton<Name extends ActionName>(props: ActionButtonProps<N
   const applying = useApply();
 
   async function start(): Promise<void> {
-    requireAppliedFilters(request);
+    if (props.list) requireAppliedFilters(props.list);
     const changes: Partial<Record<string, Partial<Field>>> = (await prepareFields?.()) ?? {};
     const fields = openFields.map((field) => ({ ...field, ...changes[field.name] }));
     const action: Action = { operation, label, request, isRisky, fields, onSubmit };
@@ -67,11 +69,11 @@ export function ActionButton<Name extends ActionName>(props: ActionButtonProps<N
 }
 
 /** A button acts on the filters in the address. If the user has only typed one, it would do more than the page suggests. */
-function requireAppliedFilters(request: object): void {
-  const inputs = [...document.querySelectorAll<HTMLInputElement>('.filters input')];
-  const typed = inputs.find(
-    ({ name, value, defaultValue }) => name in request && value !== defaultValue,
-  );
+function requireAppliedFilters(list: ReadName): void {
+  const inputs = [
+    ...document.querySelectorAll<HTMLInputElement>(`.filters[data-operation="${list}"] input`),
+  ];
+  const typed = inputs.find(({ value, defaultValue }) => value !== defaultValue);
   if (typed === undefined) return;
   typed.focus();
   throw new Error('You have changed a filter without applying it, so click “Filter” first.');

@@ -51,7 +51,12 @@ export function EventsPage() {
     <>
       <Title text="Events">
         <div class="buttons">
-          <ActionButton operation="events/resend" label="Resend now" request={list.filters} />
+          <ActionButton
+            operation="events/resend"
+            list="events"
+            label="Resend now"
+            request={list.filters}
+          />
           <ActionButton
             operation="events/replay"
             label="Replay"

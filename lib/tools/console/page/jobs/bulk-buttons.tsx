@@ -6,10 +6,12 @@ interface BulkButtonsProps {
   /** If this is `undefined`, there is no retry button. */
   readonly retryLabel: string | undefined;
   readonly cancelLabel: string;
+  /** Set if the filters are those of the list of jobs on the same page. */
+  readonly list?: 'jobs';
 }
 
 /** Retries or cancels all jobs that match the filters. It offers only the actions that jobs of that status allow. */
-export function BulkButtons({ filters, retryLabel, cancelLabel }: BulkButtonsProps) {
+export function BulkButtons({ filters, retryLabel, cancelLabel, list }: BulkButtonsProps) {
   const { name, status, error, since, until, group } = filters;
   const isFinal = status === 'succeeded' || status === 'cancelled' || status === 'superseded';
   if (isFinal || !hasFilter(filters)) return null;
@@ -21,11 +23,12 @@ export function BulkButtons({ filters, retryLabel, cancelLabel }: BulkButtonsPro
       {retryLabel && retried === status && (
         <ActionButton
           operation="jobs/retry"
+          list={list}
           label={retryLabel}
           request={{ ...request, status: retried }}
         />
       )}
-      <ActionButton operation="jobs/cancel" label={cancelLabel} request={request} />
+      <ActionButton operation="jobs/cancel" list={list} label={cancelLabel} request={request} />
     </>
   );
 }

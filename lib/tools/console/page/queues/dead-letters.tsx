@@ -117,6 +117,7 @@ function BulkButtons({ list, newestShown, onRemove }: ListProps & { newestShown:
     <>
       <ActionButton
         operation="dead-letters/redrive"
+        list="dead-letters"
         label={`Redrive ${subject}`}
         request={request}
         onSubmit={onRemove}
@@ -124,6 +125,7 @@ function BulkButtons({ list, newestShown, onRemove }: ListProps & { newestShown:
       />
       <ActionButton
         operation="dead-letters/purge"
+        list="dead-letters"
         label={`Purge ${subject}`}
         request={{ ...request, all: !hasFilter }}
         onSubmit={onRemove}
