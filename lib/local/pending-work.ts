@@ -5,9 +5,10 @@
 import { inspect } from 'node:util';
 import { formatFailure } from '../core/failures/error-names.ts';
 import { isJobRow } from '../core/stored/job-keys.ts';
-import { dueIndex, tables, targets } from '../core/stored/names.ts';
+import { dueIndex, tables, targets, tenantJobName } from '../core/stored/names.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { type JobRow, parseJobRow } from '../jobs/row/job-row.ts';
+import { countInterval } from '../jobs/tenants/tenant-worker.ts';
 import type { LocalParts, QueueWorker } from './assemble.ts';
 import { QueueMapping } from './compute/queue-mapping.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';
@@ -92,14 +93,7 @@ function isPending(job: JobRow, now: number): boolean {
   const [partition] = String(job.dueKey).split('#');
   // Time alone doesn't help a job that waits for other jobs, or that has failed and is blocking its group.
   if (partition === 'behind' || partition === 'blocked') return false;
-  // The job is waiting until `wakeAt`. A retry, a rate limit or the quiet time of a debounce always counts as pending.
-  // Any other wait, such as a sleep, counts only once its time has come.
-  if (partition === 'wake') {
-    const isQuietTime = job.debounce !== undefined && job.generation === 0;
-    return (
-      isQuietTime || job.reason === 'retry' || job.reason === 'rate' || Number(job.wakeAt) <= now
-    );
-  }
+  if (partition === 'wake') return isWaitedOut(job) || Number(job.wakeAt) <= now;
   // The job has ended, and the cleanup function will visit it. We don't wait until the job's retention is over, or for
   // the cleanup's second search for unused files.
   if (partition === 'clean' || partition === 'expire') {
@@ -109,6 +103,18 @@ function isPending(job: JobRow, now: number): boolean {
   }
   // The job is queued or running, or its last change has left work to do, such as publishing an event.
   return true;
+}
+
+/**
+ * Whether `runUntilIdle` advances the clock to the end of a job's wait. It does so for a retry, a rate limit and the quiet
+ * time of a debounce, but not for a sleep. The hourly pauses of an erasure count as sleeps, because it takes over a day.
+ */
+function isWaitedOut(job: JobRow): boolean {
+  const isLongPause =
+    job.errorKey === undefined && Number(job.wakeAt) - job.changedAt >= countInterval;
+  if (job.name === tenantJobName && isLongPause) return false;
+  const isQuietTime = job.debounce !== undefined && job.generation === 0;
+  return isQuietTime || job.reason === 'retry' || job.reason === 'rate';
 }
 
 function describePendingJob({ sqs }: LocalParts, job: JobRow): string {

@@ -11,7 +11,10 @@ export function hashDebounceKey(groupId: string, key: string): string {
 /**
  * Returns the key of a debounce row in the table `jobs`. Its partition key has the same form as a job's, so every IAM
  * policy that covers the jobs with this name also covers their debounce rows.
+ *
+ * @param tenantHash - selects the row of a tenant that found the key's first row taken by another tenant
  */
-export function debounceRowKey(jobName: string, hash: string): RowKey {
-  return { pk: jobPartition(formatJobId(jobName, hash)), sk: 'debounce' };
+export function debounceRowKey(jobName: string, hash: string, tenantHash?: string): RowKey {
+  const sk = tenantHash === undefined ? 'debounce' : `debounce#${tenantHash}`;
+  return { pk: jobPartition(formatJobId(jobName, hash)), sk };
 }

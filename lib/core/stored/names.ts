@@ -54,6 +54,18 @@ export const errorsIndex = {
   projects: ['error'],
 } as const;
 
+/**
+ * Lists the jobs of a tenant in the order of their submission. tenant-keys.ts builds the partition keys. `closure` lets
+ * an erasure count the jobs that it has dealt with, without reading their rows.
+ */
+export const tenantIndex = {
+  index: 'tenant',
+  key: { pk: 'tenantKey', sk: 'incarnation' },
+  sortKeyType: 'S',
+  projects: ['closure'],
+} as const;
+
+/** The indexes that every table `jobs` has. */
 export const jobIndexes: readonly IndexDefinition[] = [
   dueIndex,
   listIndex,
@@ -61,9 +73,12 @@ export const jobIndexes: readonly IndexDefinition[] = [
   errorsIndex,
 ];
 
+/** The indexes of a table `jobs` if one of the jobs has the setting `tenant`. */
+export const jobIndexesWithTenants: readonly IndexDefinition[] = [...jobIndexes, tenantIndex];
+
 /**
- * The indexes `due`, `list` and `errors` spread their jobs over several partitions, by ending each partition key in one
- * of these numbers. The rows that count a message's failures are spread in the same way.
+ * The indexes `due`, `list`, `errors` and `tenant` spread their jobs over several partitions, by ending each partition
+ * key in one of these numbers. The rows that count a message's failures are spread in the same way.
  *
  * Without one of the numbers, queries would miss the jobs that are stored under it. With another number, a failing
  * message would be looked up in the wrong partition, and would lose its count.
@@ -75,6 +90,9 @@ export const shards: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 7];
  * leaves the job's message in the queue for later. Only a new format raises this number.
  */
 export const schemaVersion = 1;
+
+/** The built-in job that closes, erases and reopens tenants. */
+export const tenantJobName = 'lanekeeper-tenant';
 
 /** The built-in consumer that forwards events to EventBridge. */
 export const busConsumerName = 'lanekeeper-bus';

@@ -193,12 +193,13 @@ export interface TelemetryEvents {
   'timer-failed': { subject: string; failure: Failure };
   /**
    * A schedule has skipped `count` runs. `reason` is `late` if they were older than `catchUp` allows, `overlap` if the
-   * schedule's previous job hadn't finished, or `input-invalid` if their input was invalid.
+   * schedule's previous job hadn't finished, `input-invalid` if their input was invalid, or `tenant-closed` if their
+   * tenant wasn't open.
    */
   'scheduled-runs-skipped': {
     schedule: string;
     count: number;
-    reason: 'late' | 'overlap' | 'input-invalid';
+    reason: 'late' | 'overlap' | 'input-invalid' | 'tenant-closed';
     /** If `reason` is `overlap`, this is how long ago the unfinished job was submitted. */
     jobAge: Duration | undefined;
   };

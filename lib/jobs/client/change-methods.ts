@@ -1,12 +1,16 @@
-import { type Failure, fatal } from '../../core/failures/failure.ts';
+import { type Failure, fatal, settingFailure } from '../../core/failures/failure.ts';
+import { checkKeyText } from '../../core/ids.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { createJobId } from '../../core/stored/job-keys.ts';
+import { formatSemaphoreKey } from '../../core/stored/semaphore-keys.ts';
 import type { ChangeSettings, JobClient } from '../definition/client-api.ts';
+import { listSemaphoreNames } from '../definition/deployed-jobs.ts';
 import { getDefinition } from '../definition/job-definition.ts';
 import type { Job } from '../job.ts';
 import { canRunAgain, type JobRow } from '../row/job-row.ts';
 import { adviseOnNewKey } from '../steps/new-key-advice.ts';
 import { notifyJob, prepareNotification } from '../steps/waits/notifications.ts';
+import { cancelGroup } from './cancel-group.ts';
 import { type ClientContext, missingFailure } from './client-context.ts';
 import { applyCorrection, prepareCorrection } from './correct-input.ts';
 import { eraseFromClient } from './erase.ts';
@@ -28,6 +32,16 @@ export function createChangeMethods({ backend, permissions, getEngine }: ClientC
       const action = { kind: 'cancel', force, reason } as const;
       const change = await changeJob(getEngine(job), createJobId(job.name, key), action);
       return createJobView(backend, requireCancelled(job, key, change));
+    },
+    async cancelGroup(job: Job, key: string, settings: Pick<ChangeSettings, 'reason'> = {}) {
+      checkRequestFields('jobs.cancelGroup', settings, { reason: true });
+      const engine = getEngine(job);
+      const name = listSemaphoreNames(job).group;
+      if (name === undefined)
+        throw settingFailure(`job "${job.name}" has no group. Cancel its jobs with jobs.cancel`);
+      checkKeyText(key, 'group-id-invalid', 'the group of a job');
+      const group = formatSemaphoreKey('group', name, key);
+      return { cancelled: await cancelGroup(engine, permissions, group, settings.reason) };
     },
     async retry(job: Job, key: string, settings: Parameters<JobClient['retry']>[2] = {}) {
       checkRequestFields('jobs.retry', settings, {
@@ -87,8 +101,8 @@ function requireRetried(job: Job, key: string, { kind, job: row }: ChangeResult)
   );
 }
 
-function describeEnd({ status, erasedAt, supersededBy }: JobRow): string {
-  if (erasedAt !== undefined) return 'was erased';
+function describeEnd({ status, erasedAt, closure, supersededBy }: JobRow): string {
+  if (erasedAt !== undefined || closure === 'erase') return 'was erased';
   if (supersededBy) return `was superseded by ${JSON.stringify(supersededBy.key)}`;
   return status === 'cancelled' ? 'was cancelled' : `has ${status}`;
 }

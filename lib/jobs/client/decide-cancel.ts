@@ -8,21 +8,27 @@ import { listNeededKeys } from '../candidates.ts';
 import { addPastAttempt, stoppedByOperator } from '../engine/history.ts';
 import { extendChange } from '../engine/job-writes.ts';
 import { getStatus, hasEnded, type JobRow } from '../row/job-row.ts';
+import type { Closure } from '../row/tenant-row.ts';
 import { end, type JobChange, newOrphans, requestCancel } from '../transitions.ts';
 import { buildDecision, type OperatorDecision } from './operator-decision.ts';
 
-export function decideCancel(
-  job: JobRow,
-  { force, reason }: { readonly force: boolean; readonly reason: string | undefined },
-  now: Instant,
-): OperatorDecision {
+export interface Cancellation {
+  readonly force: boolean;
+  readonly reason: string | undefined;
+  /** Set if the job is cancelled because its tenant is being closed or erased. */
+  readonly closure?: Closure | undefined;
+}
+
+export function decideCancel(job: JobRow, request: Cancellation, now: Instant): OperatorDecision {
+  const { force, reason, closure } = request;
   if (!canCancel(job)) return { result: getStatus(job) === 'cancelled' ? 'already' : 'finished' };
   const isRunning = job.status === 'running';
-  if (isRunning && !force) return decideCancelRequest(job, reason, now);
+  if (isRunning && !force) return decideCancelRequest(job, request, now);
   // A child job is the only kind of job that can be retried after a cancellation, and that retry must not start before
   // the child's `startAt` time. But when the child began to wait for that time, the value was moved from `startAt` to
   // `wakeAt`, and the cancellation removes `wakeAt`. So we move the value back to `startAt`.
-  const set = job.parent && waitsForStart(job) ? { startAt: job.wakeAt } : {};
+  const start = job.parent && waitsForStart(job) && { startAt: job.wakeAt };
+  const set = { ...start, ...(closure && { closure }) };
   const cancellation = extendChange(end(job, { name: 'cancelled', data: { reason } }), { set });
   // If the job's steps have saved objects in S3, those may no longer be needed. The fields in `newOrphans` ask the
   // cleanup function to look for such unneeded objects.
@@ -38,11 +44,13 @@ export function canCancel(job: JobRow): boolean {
 
 function decideCancelRequest(
   job: JobRow,
-  reason: string | undefined,
+  { reason, closure }: Cancellation,
   now: Instant,
 ): OperatorDecision {
   if (job.cancelRequestedAt !== undefined) return { result: 'already' };
-  return buildDecision('requested', job, requestCancel(now, reason?.toWellFormed()), now);
+  const set = closure ? { closure } : {};
+  const change = extendChange(requestCancel(now, reason?.toWellFormed()), { set });
+  return buildDecision('requested', job, change, now);
 }
 
 /**

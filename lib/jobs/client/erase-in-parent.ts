@@ -9,7 +9,8 @@ import { erasedUpload, recordField, toStepKey } from '../../core/stored/step-key
 import { type Engine, updateJob } from '../engine/engine.ts';
 import { buildUpdate, type Transition } from '../engine/job-writes.ts';
 import { unchangedConditions } from '../fencing.ts';
-import type { JobRow, Parent } from '../row/job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
+import type { Parent } from '../row/nested-fields.ts';
 import { findRecord, listRecords } from '../row/records.ts';
 
 /** The values that a `job.all` with one child can save. Nothing else in the row tells that step from a `job.call`. */

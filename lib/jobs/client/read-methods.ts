@@ -5,6 +5,7 @@ import { type Failure, fatal, settingFailure } from '../../core/failures/failure
 import type { Store } from '../../core/ports/store.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { createJobId } from '../../core/stored/job-keys.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import {
   addDuration,
   type Duration,
@@ -17,11 +18,14 @@ import {
 import type { JobFilter } from '../definition/client-api.ts';
 import { listSemaphoreNames } from '../definition/deployed-jobs.ts';
 import { getDefinition } from '../definition/job-definition.ts';
+import { checkTenant } from '../definition/tenant-settings.ts';
+import type { TenantView } from '../definition/tenant-view.ts';
 import type { Engine } from '../engine/engine.ts';
 import { readJobOrThrow } from '../engine/malformed-rows.ts';
 import { readStoredInput } from '../engine/stored-input.ts';
 import type { Job } from '../job.ts';
 import { hasEnded, type JobRow } from '../row/job-row.ts';
+import { readTenantRow } from '../row/tenant-row.ts';
 import { readStep } from '../steps/read-step.ts';
 import { requireUse } from '../tables/uses.ts';
 import { type ClientContext, missingFailure } from './client-context.ts';
@@ -39,13 +43,28 @@ export function createReadMethods({ backend, permissions, getEngine }: ClientCon
       checkRequestFields('jobs.wait', settings, { timeout: true });
       return createJobView(backend, await waitForEnd(getEngine(job), job, key, settings.timeout));
     },
-    list(job: Job, filter: JobFilter = {}) {
-      const engine = getEngine(job);
-      const names = { name: job.name, groupName: listSemaphoreNames(job).group };
-      checkFilter(names, filter);
-      return createCursor(async function* () {
-        for await (const row of listJobs(engine, names, filter)) yield createJobView(backend, row);
+    list(jobs: Job | readonly Job[], filter: JobFilter = {}) {
+      const definitions = [jobs].flat().map((job) => {
+        requireUse(permissions, getDefinition(job));
+        const names = { name: job.name, groupName: listSemaphoreNames(job).group };
+        checkFilter(names, filter);
+        return names;
       });
+      if (Array.isArray(jobs) && filter.tenant === undefined)
+        throw fatal('tenant-invalid', 'jobs.list needs the filter "tenant" for an array of jobs');
+      const { store, clock } = backend;
+      const reader = { store, clock, observe: ignoreObserverErrors(backend.observe) };
+      // The cursor reads later, when the caller may have changed the filter's object for another tenant.
+      const copy = { ...filter };
+      return createCursor(async function* () {
+        for await (const row of listJobs(reader, definitions, copy))
+          yield createJobView(backend, row);
+      });
+    },
+    async getTenant(tenant: string): Promise<TenantView> {
+      const row = await readTenantRow(backend.store, checkTenant(tenant));
+      const { status = 'open', cancelled = 0, remaining } = row ?? {};
+      return { status, cancelled, remaining };
     },
     getFile(job: Job, key: string) {
       // We check the permission without `getEngine`, because creating an engine needs the name of the jobs table. A

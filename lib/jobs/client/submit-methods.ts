@@ -9,7 +9,7 @@ import { getDefinition } from '../definition/job-definition.ts';
 import { sendIfQueued } from '../engine/engine.ts';
 import type { Job, JobRequest } from '../job.ts';
 import { checkRequest, checkRequests } from '../submit/job-request.ts';
-import { createDraft, submitJob } from '../submit/submit.ts';
+import { submitRequest } from '../submit/submit.ts';
 import { submitMany } from '../submit/submit-many.ts';
 import type { ClientContext } from './client-context.ts';
 import { createJobView } from './job-view.ts';
@@ -26,8 +26,8 @@ export function createSubmitMethods({ backend, getEngine }: ClientContext) {
       return traceSubmission(backend, job, async (trace) => {
         const definition = getDefinition(job);
         const validation = checkRequest(definition, request);
-        const result = await order.run(definition.group?.name, validation, async (checked) =>
-          submitJob(engine, await createDraft(backend, checked, { trace })),
+        const result = await order.run(definition.group?.name, validation, (checked) =>
+          submitRequest({ backend, engine }, checked, trace),
         );
         const created = result.kind === 'created';
         if (created) await sendIfQueued(engine, result.job);

@@ -28,9 +28,9 @@ import {
   isDebounced,
   newestRankIs,
   type RankedJob,
-  readDebounceRow,
   readJobOfKey,
 } from './debounce-row.ts';
+import { findDebounceRow } from './find-row.ts';
 
 /** A write is refused if another process was faster. After this many tries, we leave the rest to a later call. */
 const maxTries = 8;
@@ -46,8 +46,8 @@ export interface Comparison {
 type Update = Pick<DebounceRow, 'key' | 'version' | 'position'>;
 
 /**
- * Compares new jobs that have the same debounce key. Only the newest of them is compared with the debounce row, so the
- * others cost one transaction each, and don't compete for that row.
+ * Compares new jobs that have the same debounce key and tenant. Only the newest of them is compared with the debounce
+ * row, so the others cost one transaction each, and don't compete for that row.
  */
 export async function compareJobs(engine: Engine, jobs: readonly JobRow[]): Promise<Comparison> {
   const changed = new Map<string, JobRow>();
@@ -72,8 +72,7 @@ async function tryToCompare(
 ): Promise<readonly JobRow[]> {
   const { store, clock } = engine;
   const best = jobs.reduce((a, b) => (isNewer(describeUpdate(b), describeUpdate(a)) ? b : a));
-  const row = await readDebounceRow(store, best);
-  const newest = row && (await readJobOfKey(store, best, row.key));
+  const { job: located, row, newest, checks } = await findDebounceRow(store, best);
   const now = clock.now();
   if (row && isBeingRanked(newest, row, now)) return [];
   const pending = asPending(newest);
@@ -81,8 +80,8 @@ async function tryToCompare(
   const hasLost = row !== undefined && !replacesNewest(describeUpdate(best), row, newest);
   const { transitions, writes } = hasLost
     ? buildExtension(pending, jobs, now)
-    : await buildTakeover(store, { best, jobs, row, pending, now });
-  if (!(await commitTransitions(engine, transitions, writes))) return [];
+    : await buildTakeover(store, { best: located, jobs, row, pending, now });
+  if (!(await commitTransitions(engine, transitions, [...writes, ...checks]))) return [];
 
   const winner = hasLost ? row : describeUpdate(best);
   const losers = jobs.filter((job) => hasLost || job !== best);

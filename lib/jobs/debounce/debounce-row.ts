@@ -13,6 +13,9 @@
  *    to the newest job, and a job doesn't start after one with a higher rank.
  *
  * Only step 1 looks at versions. An operator can therefore reset a key's version without breaking step 3.
+ *
+ * The cleanup function deletes a debounce row together with the job that it names, so the row belongs to that job's
+ * tenant, and goes when the tenant is erased. find-row.ts gives any other tenant with the same key a row of its own.
  */
 
 import type { Store, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
@@ -54,11 +57,12 @@ export const asPending = (job: JobRow | undefined): RankedJob | undefined =>
   job && isRanked(job) && isPending(job) ? job : undefined;
 
 /** The fields of a job, or of a request to submit one, that identify its debounce row. */
-type RowOwner = Pick<DebouncedJob, 'name' | 'debounce'>;
+export type RowOwner = Pick<DebouncedJob, 'name' | 'debounce'>;
 
-const getRowKey = ({ name, debounce }: RowOwner): RowKey => debounceRowKey(name, debounce.hash);
+export const getRowKey = ({ name, debounce }: RowOwner): RowKey =>
+  debounceRowKey(name, debounce.hash, debounce.tenantHash);
 
-/** Reads the debounce row of a job's key. */
+/** Reads the debounce row of a job that has a rank. For any other job, use `findDebounceRow`. */
 export async function readDebounceRow(
   store: Store,
   job: RowOwner,
@@ -69,7 +73,7 @@ export async function readDebounceRow(
 /** Reads a job that the debounce row of `job` names. That job may have been deleted, and its job key used again. */
 export async function readJobOfKey(
   store: Store,
-  job: DebouncedJob,
+  job: RowOwner,
   key: string,
 ): Promise<DebouncedJob | undefined> {
   const other = await readWellFormedJob(store, createJobId(job.name, key));

@@ -36,6 +36,7 @@ const contractNames: SettingNames<Omit<Contract, 'output'>> = {
   group: true,
   limit: { key: true, name: true, concurrency: true, rate: { count: true, per: true } },
   debounce: { key: true, version: true, quiet: true, maxWait: true },
+  tenant: true,
   notifications: true,
 };
 
@@ -60,7 +61,8 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
 
 /** Checks the names of all settings in `defineJob(settings)`, and returns the contract among them. */
 export function extractContract(settings: object): Contract {
-  const { name, input, group, limit, debounce, notifications } = settings as Required<Contract>;
+  const { name, input, group, limit, debounce, tenant, notifications } =
+    settings as Required<Contract>;
   checkDefinedName(name);
   if ('kind' in settings && settings.kind === 'job')
     throw settingFailure(
@@ -73,6 +75,7 @@ export function extractContract(settings: object): Contract {
     group,
     limit,
     debounce,
+    tenant,
     notifications,
   };
   return checkContract(contract);

@@ -20,7 +20,8 @@ import { failedAttemptKey, historyKey, refusedWriteKey } from '../../core/stored
 import { tables } from '../../core/stored/names.ts';
 import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts';
 import type { Superseded } from '../fencing.ts';
-import type { JobRow, PastAttempt, RunningJob } from '../row/job-row.ts';
+import type { JobRow, RunningJob } from '../row/job-row.ts';
+import type { PastAttempt } from '../row/nested-fields.ts';
 
 /** The `code` of an attempt that an operator has taken away from its worker. */
 export const stoppedByOperator = 'stopped-by-operator';

@@ -36,11 +36,13 @@ export function createAttemptClient(
     get: whileHeld(client.get),
     list: (...args: Parameters<JobClient['list']>) =>
       steps.requests.readBeforeWaiting(client.list(...args)),
+    getTenant: whileHeld(client.getTenant),
     getFile: client.getFile,
     readInput: whileHeld(client.readInput),
     readStep: whileHeld(client.readStep),
     notify: whileHeld(client.notify),
     cancel: whileHeld(client.cancel),
+    cancelGroup: whileHeld(client.cancelGroup),
     retry: whileHeld(client.retry),
     erase: whileHeld(client.erase),
   } as JobClient;

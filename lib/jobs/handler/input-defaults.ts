@@ -16,7 +16,7 @@ import { inputDefaultsKey } from '../candidates.ts';
 import { jobSizes } from '../constants.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { sameOwnerConditions } from '../fencing.ts';
-import type { InputDefaults } from '../row/job-row.ts';
+import type { InputDefaults } from '../row/nested-fields.ts';
 import { sendSaveWrite } from '../steps/save-write.ts';
 
 interface SavedDefaults {

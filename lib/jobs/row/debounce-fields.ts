@@ -23,6 +23,8 @@ export interface DebounceRank {
   readonly since: Instant;
   /** Set if an older job has passed its turn on to this job, which then can't be superseded by a later update. */
   readonly mustRun?: true;
+  /** Set if the job's tenant has a debounce row of its own, because another tenant uses the same debounce key. */
+  readonly tenantHash?: string;
 }
 
 export type JobDebounce = DebounceRequest & Partial<DebounceRank>;

@@ -22,7 +22,7 @@ import {
   resolveTable,
   type TableReference,
 } from '../../core/ports/table.ts';
-import { type IndexDefinition, jobIndexes, tables } from '../../core/stored/names.ts';
+import { type IndexDefinition, jobIndexesWithTenants, tables } from '../../core/stored/names.ts';
 import { compareUtf8 } from '../../core/values/compare-utf8.ts';
 import { countRowBytes } from '../../core/values/dynamodb-json.ts';
 import { applyWrite, copyRow } from './apply-write.ts';
@@ -62,7 +62,9 @@ export function createMemoryStore(
   stream: ChangeStream,
   userTables: readonly TableReference[],
 ): MemoryStore {
-  const store = new MemoryStore({ [tables.jobs]: { stream, indexes: jobIndexes, ttl: 'ttl' } });
+  const store = new MemoryStore({
+    [tables.jobs]: { stream, indexes: jobIndexesWithTenants, ttl: 'ttl' },
+  });
   for (const table of [tables.messages, ...userTables]) store.createPlainTable(table);
   return store;
 }

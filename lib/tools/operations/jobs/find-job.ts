@@ -36,7 +36,7 @@ export async function checkJobName(source: JobSource, name: string): Promise<voi
 export async function hasJobs({ backend }: JobSource, name: string): Promise<boolean> {
   const { store, clock } = backend;
   if (!store.knows(tables.jobs)) return false;
-  const jobs = listJobs({ store, clock, observe() {} }, { name, groupName: undefined }, {});
+  const jobs = listJobs({ store, clock, observe() {} }, [{ name, groupName: undefined }], {});
   for await (const _job of jobs) return true;
   return false;
 }
