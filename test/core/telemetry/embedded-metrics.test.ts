@@ -51,6 +51,8 @@ describe('a monitored function', () => {
     ['outbox-dropped', { job, call: 'submit' }, ['faults shop copy-all 1']],
     ['outbox-dropped', { job, call: 'notify' }, ['faults shop copy-all 1']],
     ['outbox-dropped', { job, call: 'cancel' }, []],
+    ['outbox-dropped', { job, call: 'submit', failure: permanent('tenant-closed', 'no') }, []],
+    ['scheduled-runs-skipped', { schedule: 'copy-all/daily', reason: 'tenant-closed' }, []],
     ['call-refused', { failure: fatal('input-invalid', '') }, ['faults shop own 1']],
     ['call-refused', { failure: fatal('job-notified', '') }, []],
     ['call-refused', { failure: fatal('submit-in-transaction', '') }, []],

@@ -26,8 +26,8 @@ it.each([
   ['WaitReason', 'jobs/row/job-row.ts', 'time notification children retry group limit rate'],
   ['JobLimit', 'jobs/row/job-row.ts', 'pk key concurrency interval'],
   ['Slot', 'jobs/row/job-row.ts', 'pk number version position'],
-  ['Parent', 'jobs/row/job-row.ts', 'id incarnation step batch index groups'],
-  ['PastAttempt', 'jobs/row/job-row.ts', 'generation startedAt endedAt worker code step'],
+  ['Parent', 'jobs/row/nested-fields.ts', 'id incarnation step batch index groups'],
+  ['PastAttempt', 'jobs/row/nested-fields.ts', 'generation startedAt endedAt worker code step'],
   [
     'StepRecord',
     'jobs/row/records.ts',

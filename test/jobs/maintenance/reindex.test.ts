@@ -73,6 +73,7 @@ describe('reindex after a change of the retention', () => {
     expect(local.row('jobs', keyOf('note', 'a'))).toEqual({ ...before, dueAt, ttl });
     expect(report).toEqual({
       jobs: 1,
+      assignedJobs: 0,
       updatedJobs: 1,
       expiredJobs: 0,
       repairedGroupsAndLimits: 0,
@@ -132,6 +133,7 @@ describe('reindex after a restore', () => {
 
     expect(report).toEqual({
       jobs: 3,
+      assignedJobs: 0,
       updatedJobs: 0,
       expiredJobs: 0,
       repairedGroupsAndLimits: 0,
@@ -264,6 +266,7 @@ describe('reindex after a restore', () => {
 
     expect(report).toEqual({
       jobs: 2,
+      assignedJobs: 0,
       updatedJobs: 0,
       expiredJobs: 0,
       repairedGroupsAndLimits: 1,

@@ -1,0 +1,165 @@
+import * as v from 'valibot';
+import { describe, expect, it } from 'vitest';
+import { createJobId } from '../../../lib/core/stored/job-keys.ts';
+import { days, defineJob, hours, minutes, seconds, tenantAction } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { act, dumpTables, getStatus, getTenantStatus, ofShop, request } from './helpers.ts';
+
+const sync = defineJob({ ...ofShop, name: 'sync', async run() {} });
+
+describe('erasing a tenant', () => {
+  it("deletes its rows, children, errors, inputs and files, but not another tenant's", async () => {
+    const part = defineJob({
+      name: 'part',
+      input: v.string(),
+      retry: { maxAttempts: 2 },
+      async run(job) {
+        throw new Error(`bad address ${job.input}`);
+      },
+    });
+    const report = defineJob({
+      ...ofShop,
+      name: 'report',
+      uses: [part],
+      retention: days(400),
+      async run(job) {
+        const text = String(job.input.text);
+        if (job.key === 'fails') await job.call('part', part, { input: text });
+        return job.complete({
+          file: await job.writeFile('a.csv', text, { contentType: 'text/csv' }),
+        });
+      },
+    });
+    await using local = await startLocal({ jobs: [report, part] });
+    const listObjects = async (prefix: string) =>
+      Array.fromAsync(local.backend.bucket.list(prefix));
+    await local.jobs.submit(report, request('acme', 'fails', 'ada@example.com'));
+    await local.jobs.submit(report, request('acme', 'large', 'ada@example.com'.repeat(2_000)));
+    await local.jobs.submit(report, request('other', 'kept', 'bob@example.com'));
+    await local.runUntilIdle();
+    expect(await dumpTables(local)).toContain('bad address ada@');
+
+    await act(local, 'erase');
+    await local.clock.advance(days(2));
+
+    expect(await dumpTables(local)).not.toContain('ada@');
+    expect(await listObjects('inputs/')).toEqual([]);
+    expect(await listObjects('results/')).toEqual([
+      expect.stringContaining(createJobId('report', 'kept')),
+    ]);
+    expect(await local.jobs.getTenant('acme')).toEqual({
+      status: 'erased',
+      cancelled: 0,
+      remaining: 0,
+    });
+  });
+
+  it('says what it could not reach, and how to remove that', async () => {
+    await using local = await startLocal({ jobs: [sync] });
+    await act(local, 'erase');
+    await local.clock.advance(days(2));
+
+    const action = await local.jobs.get(tenantAction, 'erase/acme');
+
+    expect(action?.status === 'succeeded' && action.output.notErased).toEqual([
+      expect.stringMatching(/Dead letters.*lanekeeper dead-letters purge/),
+      expect.stringMatching(/blocks its group.*lanekeeper groups skip/),
+      expect.stringContaining('#what-an-erasure-leaves-behind'),
+    ]);
+  });
+
+  it('keeps a cancelled job for a day, and lets a test become idle meanwhile', async () => {
+    await using local = await startLocal({ jobs: [sync] });
+    const startAt = new Date(local.clock.now() + days(30));
+    await local.jobs.submit(sync, { ...request('acme', 'a'), startAt });
+    await act(local, 'erase');
+
+    expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+    await local.clock.advance(hours(23));
+
+    expect(await getStatus(local, sync, 'a')).toBe('cancelled');
+    expect(await local.jobs.getTenant('acme')).toEqual({
+      status: 'erasing',
+      cancelled: 1,
+      remaining: 1,
+    });
+  });
+
+  it("doesn't succeed while the index hides a job", async () => {
+    await using local = await startLocal({ jobs: [sync] });
+    local.faults.outage('index', hours(20));
+    await local.jobs.submit(sync, request('acme', 'a'));
+    await local.clock.advance(seconds(5));
+    await act(local, 'erase');
+
+    await local.clock.advance(hours(19));
+    expect(await getTenantStatus(local)).toBe('erasing');
+    await local.clock.advance(days(1));
+
+    expect(await getTenantStatus(local)).toBe('erased');
+    expect(await getStatus(local, sync, 'a')).toBeUndefined();
+  });
+
+  it('survives more crashes than a job may have without progress', async () => {
+    await using local = await startLocal({ jobs: [sync] });
+    await act(local, 'erase');
+
+    for (let crashes = 0; crashes < 7; crashes++) {
+      await local.clock.advance(hours(3));
+      local.faults.crash({ at: 'commit', when: 'after', functionName: 'job-lanekeeper-tenant' });
+    }
+    await local.clock.advance(days(1));
+
+    expect(local.triggeredFaults()).toHaveLength(7);
+    expect(await getTenantStatus(local)).toBe('erased');
+  });
+
+  it('refuses a returning tenant at first, whose old keys then start new jobs', async () => {
+    await using local = await startLocal({ jobs: [sync] });
+    const submit = () => local.jobs.submit(sync, request('acme', 'a'));
+    await submit();
+    await local.runUntilIdle();
+    await act(local, 'erase');
+    await act(local, 'reopen');
+
+    await local.clock.advance(minutes(10));
+    await expect(submit()).rejects.toMatchObject({ code: 'tenant-closed' });
+    await local.clock.advance(days(2));
+    expect(await submit()).toMatchObject({ created: true });
+    await local.clock.advance(days(3));
+
+    expect(await getStatus(local, sync, 'a')).toBe('succeeded');
+  });
+
+  it("fails after three days if another owner's job needs a child, and succeeds in a retry", async () => {
+    const nightly = defineJob({
+      name: 'nightly',
+      input: v.null(),
+      uses: [sync],
+      async run(job) {
+        await job.call('sync', sync, request('acme', 'child'));
+        await job.sleep('nap', days(30));
+      },
+    });
+    await using local = await startLocal({ jobs: [sync, nightly] });
+    await local.jobs.submit(nightly, { key: 'n', input: null });
+    await local.runUntilIdle();
+    await act(local, 'erase');
+    await act(local, 'reopen');
+
+    await local.clock.advance(hours(75));
+    expect(await local.jobs.get(tenantAction, 'erase/acme')).toMatchObject({
+      failure: {
+        code: 'tenant-not-erased',
+        message: expect.stringContaining(createJobId('sync', 'child')),
+      },
+    });
+    expect(await getTenantStatus(local)).toBe('erasing');
+    await local.jobs.cancel(nightly, 'n');
+    await local.jobs.retry(tenantAction, 'erase/acme');
+    await local.clock.advance(days(2));
+
+    expect(await getStatus(local, sync, 'child')).toBeUndefined();
+    expect(await getTenantStatus(local)).toBe('open');
+  });
+});
