@@ -34,7 +34,7 @@ export interface TenantRow {
   /** How many jobs closing has cancelled, and how many jobs an erasure has yet to delete, as last counted. */
   readonly cancelled: number;
   readonly remaining?: number | undefined;
-  /** The progress of the action that is under way. */
+  /** The progress of the action that is under way, or of the erasure that has succeeded. */
   readonly action?: ActionProgress | undefined;
 }
 

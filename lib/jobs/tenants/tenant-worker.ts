@@ -127,6 +127,8 @@ async function erase(
   stored: BusyTenant,
   sources: TenantSources,
 ): Promise<Answer> {
+  // An earlier attempt has finished the erasure, and crashed before it could end the job.
+  if (stored.status === 'erased') return { cancelled: stored.cancelled, notErased };
   const row = await quieten(run, stored);
   const isBetweenPasses = row.action.pass === undefined;
   if (!row.action.isQuiet) {
@@ -152,7 +154,7 @@ async function countRemainingJobs(
   if (!isComplete(pass)) return continueLater(job, run, counted);
 
   if (pass.found === 0 && pass.startedAt >= addDuration(row.action.startedAt, shortestErasure)) {
-    await run.save({ ...counted, status: 'erased', action: undefined });
+    await run.save({ ...counted, status: 'erased' });
     return { cancelled: counted.cancelled, notErased };
   }
   await failIfOverdue(run, counted);

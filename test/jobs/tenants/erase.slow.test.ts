@@ -114,6 +114,18 @@ describe('erasing a tenant', () => {
     expect(await getTenantStatus(local)).toBe('erased');
   });
 
+  it("doesn't begin again if its worker crashes at the very end", async () => {
+    await using local = await startLocal({ jobs: [sync] });
+    await act(local, 'erase');
+    await local.clock.advance(minutes(25 * 60 + 30));
+    local.faults.crash({ at: 'handle', when: 'after', functionName: 'job-lanekeeper-tenant' });
+
+    await local.clock.advance(hours(2));
+
+    expect(local.triggeredFaults()).toHaveLength(1);
+    expect(await getStatus(local, tenantAction, 'erase/acme')).toBe('succeeded');
+  });
+
   it('refuses a returning tenant at first, whose old keys then start new jobs', async () => {
     await using local = await startLocal({ jobs: [sync] });
     const submit = () => local.jobs.submit(sync, request('acme', 'a'));

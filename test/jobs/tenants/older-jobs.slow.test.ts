@@ -146,6 +146,18 @@ describe('a job without its tenant', () => {
     expect(list.map(({ key }) => key)).toEqual(['child', 'parent']);
   });
 
+  it('is reported by reindex if its tenant was erased while the job had no such setting', async () => {
+    await using local = await startLocal({ jobs });
+    await local.jobs.submit(part, request('acme', 'a'));
+    await act(local, 'erase');
+    await local.clock.advance(days(2));
+    const newPart = declareJob({ ...ofShop, name: 'part' });
+
+    const { problems } = await reindexJobs(local.backend, { jobs: [sync, newPart] });
+
+    expect(problems).toEqual([expect.stringMatching(/"acme" has been erased.*erase it again/)]);
+  });
+
   it("doesn't start if its tenant is closed", async () => {
     await using local = await startLocal({ jobs });
     const startAt = new Date(local.clock.now() + hours(1));
