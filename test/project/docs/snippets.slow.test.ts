@@ -39,10 +39,11 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics } from '@aws-lambda-powertools/metrics';
 import { combineObservers, correlationReplacer, getCorrelation, logObserver, metricsObserver } from 'lanekeeper/telemetry';
 import { tracingObserver } from 'lanekeeper/opentelemetry';
-const { createJobs, defineJob, fifoHandler } = lk;
+const { createJobs, defineJob, fifoHandler, tenantAction } = lk;
 const { deltaProjection, defineConsumer, httpFailure, snapshotProjection, streamHandler } = lk;
 declare const createHandler: typeof import('lanekeeper/aws').createHandler;
 declare const backend: lk.Backend;
+declare const shopId: string, webhookId: string;
 declare const board: lk.Projection<lk.EventOf<typeof exportJob>>;
 declare const onAws: (settings?: { readonly observe: lk.Observer }) => lk.Backend;
 declare const pino: (settings: { readonly mixin: () => object }) => object;
@@ -58,13 +59,17 @@ declare const exportJob: lk.Job<'export', { dataset: string }, { rows: number }>
 const greet = `
 const greet = defineJob({ name: 'greet', input: z.object({ name: z.string() }), run: async () => {} });
 `;
+const jobs = 'declare const jobs: lk.JobClient;\n';
 
 const docstringSnippets: readonly Snippet[] = sources.flatMap((file) => {
   const text = readFileSync(file, 'utf8');
   return [...text.matchAll(/@example\n((?: *\* ?.*\n)+?) *\*\//g)].map(
     ({ 1: lines = '', index }) => {
       const code = lines.replaceAll(/^ *\* ?/gm, '');
-      const prefix = `${preamble}${/const greet/.test(code) ? '' : greet}`;
+      const missing = Object.entries({ greet, jobs }).filter(
+        ([name]) => !code.includes(`const ${name}`),
+      );
+      const prefix = preamble + missing.map(([, declaration]) => declaration).join('');
       return { file, line: getLineNumber(text, index) + 1, code, prefix };
     },
   );
