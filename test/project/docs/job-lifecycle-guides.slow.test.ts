@@ -51,14 +51,10 @@ describe('"Delete old jobs"', () => {
     const { renewal } = loadExample<{ renewal: Job }>('renewal.ts');
     startPartner();
     const { local } = startShop([renewal]);
-    const api = loadExample<{ handler(request: object): Promise<void> }>(
-      'erase-renewals.ts',
-      local,
-    );
     await local.jobs.submit(renewal, request);
     await local.runUntilIdle();
 
-    await api.handler({ orderIds: ['order-1', 'order-1', 'order-2'] });
+    for (const key of ['order-1', 'order-1', 'order-2']) await local.jobs.erase(renewal, key);
 
     const repeated = await local.jobs.submit(renewal, request);
     expect(repeated).toMatchObject({ status: 'erased', created: false });
