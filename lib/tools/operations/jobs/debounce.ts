@@ -14,6 +14,7 @@ import {
   isRanked,
   readDebounceRow,
 } from '../../../jobs/debounce/debounce-row.ts';
+import { findDebounceRow } from '../../../jobs/debounce/find-row.ts';
 import type { JobRow, JobState } from '../../../jobs/row/job-row.ts';
 import { findStartTime } from '../../../jobs/transitions.ts';
 import { type ReadResult, success, tryRead } from '../read-result.ts';
@@ -26,10 +27,14 @@ export type KeyState = ReadResult<DebounceRow | undefined> | undefined;
 /** Reads the debounce row for a job or for a request to submit one. Without a `debounce`, this makes no request. */
 export async function readKeyState(
   store: Store,
-  { name, debounce }: Pick<JobState, 'name' | 'debounce'>,
+  { name, debounce, tenant }: Pick<JobRow, 'name' | 'debounce' | 'tenant'>,
 ): Promise<KeyState> {
   if (debounce === undefined) return undefined;
-  return tryRead(async () => success(await readDebounceRow(store, { name, debounce })));
+  const job = { name, debounce, tenant };
+  // Only a job with a rank has been given one of the rows that the tenants of a debounce key can have.
+  if (debounce.rank === undefined)
+    return tryRead(async () => success((await findDebounceRow(store, job)).row));
+  return tryRead(async () => success(await readDebounceRow(store, job)));
 }
 
 export const findRow = (state: KeyState): DebounceRow | undefined =>

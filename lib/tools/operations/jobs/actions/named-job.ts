@@ -3,7 +3,8 @@
  * and whether the preview *pins* the job's state, which means that the action is refused if that state changes.
  */
 
-import { isDebounced, readDebounceRow } from '../../../../jobs/debounce/debounce-row.ts';
+import { isDebounced } from '../../../../jobs/debounce/debounce-row.ts';
+import { findDebounceRow } from '../../../../jobs/debounce/find-row.ts';
 import { hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
 import type { ActionPreview, Call } from '../../operation.ts';
 import type { JobSource } from '../../source.ts';
@@ -49,8 +50,8 @@ export async function previewReset(
   request: NamedJob & { readonly version?: number | undefined },
 ) {
   const job = await findJob(source, [request.job, request.key]);
-  const row = isDebounced(job) ? await readDebounceRow(source.backend.store, job) : undefined;
-  const version = request.version ?? row?.version;
+  const found = isDebounced(job) ? await findDebounceRow(source.backend.store, job) : undefined;
+  const version = request.version ?? found?.row?.version;
   const preview = await previewJobAction(source, { kind: 'reset-version', job, version });
   return { ...preview, pins: { job: job.name, key: job.key, version } };
 }

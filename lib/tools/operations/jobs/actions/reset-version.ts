@@ -12,6 +12,7 @@ import {
   readDebounceRow,
   readJobOfKey,
 } from '../../../../jobs/debounce/debounce-row.ts';
+import { findDebounceRow } from '../../../../jobs/debounce/find-row.ts';
 import { resetVersion } from '../../../../jobs/debounce/reset-version.ts';
 import type { Engine } from '../../../../jobs/engine/engine.ts';
 import { readJobOrThrow } from '../../../../jobs/engine/malformed-rows.ts';
@@ -77,7 +78,8 @@ async function decideReset(
   if (job === undefined) return { kind: 'stop', outcome: missing };
   if (!isDebounced(job))
     return stop('refused', say`The job is not debounced, so there is no version to reset.`);
-  const row = await readDebounceRow(store, job);
+  // Another tenant may use the same debounce key. `owner` selects the row that applies to this job's tenant.
+  const { job: owner, row } = await findDebounceRow(store, job);
   if (row?.version === undefined)
     return stop(
       'refused',
@@ -88,7 +90,7 @@ async function decideReset(
       'stale',
       say`The job's debounce key has changed since you saw it: it now remembers version ${String(row.version)}. Look at the job again.`,
     );
-  return { kind: 'reset', job, row };
+  return { kind: 'reset', job: owner, row };
 }
 
 /**
