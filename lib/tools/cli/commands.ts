@@ -30,7 +30,7 @@ Looking:
 
 Jobs:
   jobs submit           Submit a job
-  jobs list             List jobs by status, error, time and group
+  jobs list             List jobs by status, error, time, group and tenant
   jobs show             Show what a job waits for, its errors and its history
   jobs notify           Send a notification to a job
   jobs retry            Run one job or many again
@@ -42,6 +42,12 @@ Groups of jobs or messages:
   groups show           Say what a group waits for
   groups retry          Retry the job or message that blocks a group
   groups skip           Give up on the job or message that blocks a group
+
+Tenants:
+  tenants show          Show whether a tenant is open, closed or erased
+  tenants close         Cancel a tenant's unfinished jobs, and refuse its new ones
+  tenants erase         Close a tenant, and delete all its jobs permanently
+  tenants reopen        Accept a closed tenant's jobs again
 
 Queues:
   queues send           Send a message
@@ -60,7 +66,7 @@ Events, and the outbox in PostgreSQL:
   outbox replay         Publish old events again, in order
 
 After a restore:
-  reindex               Rebuild groups and limits, and apply a changed retention
+  reindex               Rebuild groups and limits, and apply a new retention or tenant
 
 Examples:
   lanekeeper status --stack shop
@@ -90,6 +96,10 @@ const loaders: Readonly<Record<string, () => Promise<Command>>> = {
   'groups show': async () => (await import('./groups.ts')).groupsShow,
   'groups retry': async () => (await import('./groups.ts')).groupsRetry,
   'groups skip': async () => (await import('./groups.ts')).groupsSkip,
+  'tenants show': async () => (await import('./tenants.ts')).tenantsShow,
+  'tenants close': async () => (await import('./tenants.ts')).tenantsClose,
+  'tenants erase': async () => (await import('./tenants.ts')).tenantsErase,
+  'tenants reopen': async () => (await import('./tenants.ts')).tenantsReopen,
   'queues send': async () => (await import('./queues/queues.ts')).queuesSend,
   'queues pause': async () => (await import('./queues/pause.ts')).queuesPause,
   'queues resume': async () => (await import('./queues/pause.ts')).queuesResume,

@@ -1,18 +1,24 @@
+import type { Job } from '../../jobs/job.ts';
 import { type ReindexReport, reindexJobs } from '../../jobs/maintenance/reindex.ts';
-import { formatCount, formatNumber } from '../operations/format.ts';
+import { loadProjectConfig } from '../dev/load-config.ts';
+import { hasTenants } from '../operations/catalog.ts';
+import { formatCount, formatError, formatNumber } from '../operations/format.ts';
+import { requireSameTenantJobs } from '../operations/jobs/checks.ts';
 import { code, listPresent, say, type Text } from '../operations/text.ts';
 import { type CommandResult, defineCommand, type Shell } from './command.ts';
 import { confirm, riskyActionOptions } from './confirm.ts';
-import { connect, withReadProgress } from './deployment.ts';
+import { connect, type Deployment, withReadProgress } from './deployment.ts';
 import { formatDryRun } from './format.ts';
 
 export const reindex = defineCommand({
   options: riskyActionOptions,
-  notes: `Run this command in two situations:
+  notes: `Run this command in three situations:
 - You have set or lowered a job's "retention", and deployed that.
   The command applies the new value to the jobs that had already finished.
 - You have restored rows of the jobs table from a backup. The command gives the
   restored jobs their places in their groups and limits again.
+- You have added "tenant" to a job, and deployed that. The command loads your
+  config, and gives the jobs that were stored before then their tenants.
 
 Finished jobs that are older than their retention are deleted afterwards, and
 you can't undo that. A job that has failed because of a bug or an outage is
@@ -26,9 +32,13 @@ The exit code is 1 if it finds a problem that you must resolve, such as a
 malformed row, or two jobs that both count as the first job of one group.`,
   examples: ['--stack shop --dry-run'] as const,
   async run(shell, options) {
-    const { source } = await connect(shell, options);
-    const scan = (dryRun: boolean) =>
-      reindexJobs(withReadProgress(shell, source).backend, { dryRun });
+    const deployment = await connect(shell, options);
+    const { source } = deployment;
+    const { jobs, problems } = await loadTenantJobs(deployment);
+    async function scan(dryRun: boolean): Promise<ReindexReport> {
+      const report = await reindexJobs(withReadProgress(shell, source).backend, { dryRun, jobs });
+      return { ...report, problems: [...problems, ...report.problems] };
+    }
     // A preview costs a scan of the whole table, so we leave it out if nobody will be asked.
     if (options.yes && !options['dry-run']) return printReport(shell, await scan(false));
 
@@ -48,8 +58,27 @@ malformed row, or two jobs that both count as the first job of one group.`,
   },
 });
 
-function hasChanges({ updatedJobs, repairedGroupsAndLimits }: ReindexReport): boolean {
-  return updatedJobs + repairedGroupsAndLimits > 0;
+/** An unusable config is only a problem, because the other repairs must also work in the emergency of a restore. */
+async function loadTenantJobs(
+  deployment: Deployment,
+): Promise<{ readonly jobs: readonly Job[]; readonly problems: readonly string[] }> {
+  if (!hasTenants(deployment.source.catalog)) return { jobs: [], problems: [] };
+  try {
+    const { jobs = [] } = await loadProjectConfig(deployment);
+    requireSameTenantJobs(jobs, deployment.source);
+    return { jobs, problems: [] };
+  } catch (error) {
+    const problem = `no tenants were assigned, because that needs the deployed config. Run this command again in your project's folder, or pass the config with --config FILE. The config could not be used because of ${formatError(error)}`;
+    return { jobs: [], problems: [problem] };
+  }
+}
+
+function hasChanges({
+  updatedJobs,
+  assignedJobs,
+  repairedGroupsAndLimits,
+}: ReindexReport): boolean {
+  return updatedJobs + assignedJobs + repairedGroupsAndLimits > 0;
 }
 
 function listEffects(report: ReindexReport): readonly Text[] {
@@ -57,7 +86,9 @@ function listEffects(report: ReindexReport): readonly Text[] {
   return listPresent(
     expiredJobs > 0 &&
       say`This causes the permanent deletion of ${formatCount(expiredJobs, 'finished job')} whose ${code('retention')} time is already over.`,
-    ...problems.map((problem) => say`You must resolve this problem yourself: ${problem}`),
+    ...shortenProblems(problems, 'You must resolve this problem yourself: ').map((line) => [line]),
+    report.assignedJobs > 0 &&
+      say`This assigns a tenant to ${formatCount(report.assignedJobs, 'job')}. If a job's tenant is being erased, the job is then deleted too.`,
     updatedJobs > 0 &&
       say`This updates ${formatNumber(updatedJobs)} of ${formatCount(jobs, 'job')}. An update corrects a job's expiry time, or its entry in one of the jobs table's DynamoDB indexes.`,
     repaired > 0 &&
@@ -72,9 +103,34 @@ function printReport({ printResult }: Shell, report: ReindexReport): CommandResu
     `updated the index keys or the expiry of ${formatNumber(updatedJobs)} of ${formatCount(jobs, 'job')}`,
     `repaired ${formatCount(repaired, 'group or limit', 'groups or limits')}`,
   ];
+  if (report.assignedJobs > 0)
+    changes.push(`assigned a tenant to ${formatCount(report.assignedJobs, 'job')}`);
   const lines = hasChanges(report) ? changes : [describeNoChanges(report)];
-  printResult({ ...report, dryRun: false }, [...lines, ...problems]);
+  printResult({ ...report, dryRun: false }, [...lines, ...shortenProblems(problems)]);
   return toCommandResult(report);
+}
+
+const maxSimilarProblems = 5;
+
+/**
+ * Keeps the first few problems of each kind, so that thousands of one kind can't hide another. Problems count as one kind
+ * if they begin with the same words, apart from job ids.
+ */
+function shortenProblems(problems: readonly string[], prefix = ''): readonly string[] {
+  const getKind = (problem: string) =>
+    problem
+      .replaceAll(/\S*[0-9a-f]{32}\S*/g, '')
+      .split(' ', 4)
+      .join(' ');
+  return [...Map.groupBy(problems, getKind).values()].flatMap((similar) => {
+    const shown = similar.slice(0, maxSimilarProblems).map((problem) => prefix + problem);
+    const omitted = similar.length - shown.length;
+    if (omitted === 0) return shown;
+    return [
+      ...shown,
+      `This list omits ${formatCount(omitted, 'similar problem')}. Add --json to see all.`,
+    ];
+  });
 }
 
 function describeNoChanges({ jobs }: ReindexReport): string {

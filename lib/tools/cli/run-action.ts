@@ -11,8 +11,8 @@ import { formatDryRun, wrapText } from './format.ts';
 import { createCall, parseCommandRequest } from './operation-command.ts';
 
 interface RunOptions<Previewed, Outcome> extends Partial<RiskyActionOptions> {
-  /** The job, queue or group on which the command acts. It begins the output, and is part of the JSON. */
-  readonly subject: Readonly<Partial<Record<'name' | 'key' | 'group', string>>>;
+  /** The job, queue, group or tenant on which the command acts. It begins the output, and is part of the JSON. */
+  readonly subject: Readonly<Partial<Record<'name' | 'key' | 'group' | 'tenant', string>>>;
   /** Replaces the line above the preview that comes before the question. */
   formatHeading?(preview: Previewed): string;
   /** Replaces the usual output of a dry run, and of an action that has nothing to do. */

@@ -1,4 +1,4 @@
-import { hasPostgres } from '../operations/catalog.ts';
+import { hasPostgres, hasTenants } from '../operations/catalog.ts';
 import { operations } from '../operations/declarations/index.ts';
 import { describeOperation } from '../operations/operation.ts';
 import type { Memory, Source } from '../operations/source.ts';
@@ -34,6 +34,7 @@ export function describeSource(consoleSource: ConsoleSource) {
     canWrite,
     canSubmit: checks !== undefined,
     hasPostgres: database !== undefined || hasPostgres(catalog),
+    hasTenants: hasTenants(catalog),
     isInMemory: memory !== undefined,
     /** The page then asks for inputs, outputs, failure messages and bodies only after a click. */
     isDataHidden: kind === 'deployment',

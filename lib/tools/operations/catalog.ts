@@ -1,5 +1,7 @@
 // Looks things up in the *catalog*, which lists a project's jobs and queues for the web console and the command line.
 
+import { fatal } from '../../core/failures/failure.ts';
+import { tenantJobName } from '../../core/stored/names.ts';
 import type { Catalog, CatalogLimit } from '../../plan/catalog.ts';
 
 /**
@@ -31,6 +33,20 @@ export const isQueueOrConsumer = ({ kind }: { readonly kind: string }): boolean 
 
 export function hasPostgres({ queues }: Catalog): boolean {
   return queues.some(({ kind }) => kind === 'postgres');
+}
+
+/** We look for the built-in job, because an inferred catalog doesn't say which jobs have the setting `tenant`. */
+export function hasTenants({ jobs }: Catalog): boolean {
+  return jobs.some(({ name }) => name === tenantJobName);
+}
+
+/** @throws Failure `tenants-missing` */
+export function requireTenants(catalog: Catalog): void {
+  if (hasTenants(catalog)) return;
+  throw fatal(
+    'tenants-missing',
+    'this project has no tenants, because none of its deployed jobs has the setting "tenant". To add it, see node_modules/lanekeeper/docs/guides/serve-many-tenants.md',
+  );
 }
 
 export function listGroupNames({ jobs }: Catalog): readonly string[] {

@@ -23,7 +23,9 @@ export type LinkTarget =
       readonly status?: StatusFilter;
       readonly name?: string;
       readonly group?: string;
+      readonly tenant?: string;
     }
+  | { readonly kind: 'tenant'; readonly tenant: string }
   | { readonly kind: 'failures'; readonly name?: string }
   | { readonly kind: 'group' | 'limit'; readonly name: string; readonly key: string }
   | { readonly kind: 'queue'; readonly name: string }
@@ -53,6 +55,8 @@ export const link = (text: string, to: LinkTarget): TextPart => ({ kind: 'link',
 export function linkJob(job: Pick<JobState, 'id' | 'key'>): TextPart {
   return link(formatKey(job), { kind: 'job', id: job.id });
 }
+
+export const linkTenant = (tenant: string): TextPart => link(tenant, { kind: 'tenant', tenant });
 
 export const time = (instant: Instant): TextPart => ({ kind: 'time', time: instant });
 

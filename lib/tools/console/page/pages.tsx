@@ -1,5 +1,15 @@
-import { Activity, Calendar, Inbox, List, type LucideIcon, Send, Table2 } from 'lucide-preact';
+import {
+  Activity,
+  Calendar,
+  Inbox,
+  List,
+  type LucideIcon,
+  Send,
+  Table2,
+  Users,
+} from 'lucide-preact';
 import type { ComponentType } from 'preact';
+import type { SourceDescription } from '../source.ts';
 import { looks } from './components/looks.ts';
 import { Title } from './components/title.tsx';
 import { EventsPage } from './events/events-page.tsx';
@@ -15,6 +25,7 @@ import { OverviewPage } from './overview/overview-page.tsx';
 import { QueuePage } from './queues/queue-page.tsx';
 import { QueuesPage } from './queues/queues-page.tsx';
 import { SchedulesPage } from './schedules/schedules-page.tsx';
+import { TenantPage } from './tenants/tenant-page.tsx';
 
 interface Page {
   /** The last segment of its address. */
@@ -23,8 +34,8 @@ interface Page {
   readonly menu?: { readonly label: string; readonly Icon: LucideIcon };
   /** The page whose item in the menu stands for this one. */
   readonly parent?: string;
-  /** The menu has such a page only if the services are in memory. */
-  readonly needsMemory?: boolean;
+  /** The menu has such a page only if this is true of the source. */
+  readonly needs?: keyof Pick<SourceDescription, 'isInMemory' | 'hasTenants'>;
 }
 
 export const pages: readonly Page[] = [
@@ -37,6 +48,12 @@ export const pages: readonly Page[] = [
   { name: 'group', Content: GroupPage, parent: 'groups' },
   { name: 'limits', Content: LimitsPage, menu: { label: 'Limits', Icon: looks.limit.Icon } },
   { name: 'limit', Content: LimitsPage, parent: 'limits' },
+  {
+    name: 'tenant',
+    Content: TenantPage,
+    menu: { label: 'Tenants', Icon: Users },
+    needs: 'hasTenants',
+  },
   { name: 'queues', Content: QueuesPage, menu: { label: 'Queues', Icon: Inbox } },
   { name: 'queue', Content: QueuePage, parent: 'queues' },
   { name: 'schedules', Content: SchedulesPage, menu: { label: 'Schedules', Icon: Calendar } },
@@ -45,7 +62,7 @@ export const pages: readonly Page[] = [
     name: 'tables',
     Content: TablesPage,
     menu: { label: 'Tables', Icon: Table2 },
-    needsMemory: true,
+    needs: 'isInMemory',
   },
 ];
 

@@ -9,12 +9,14 @@ import { memoryOperations } from './memory.ts';
 import { projectOperations } from './project.ts';
 import { queueOperations } from './queues.ts';
 import { scheduleOperations } from './schedules.ts';
+import { tenantOperations } from './tenants.ts';
 
 export const operations = [
   ...projectOperations,
   ...jobListOperations,
   ...jobOperations,
   ...groupOperations,
+  ...tenantOperations,
   ...queueOperations,
   ...deadLetterOperations,
   ...eventOperations,

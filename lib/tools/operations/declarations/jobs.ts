@@ -39,6 +39,7 @@ const selector = {
   }),
   ...periodFields('failed or last changed'),
   group: filterField({ label: 'Group', placeholder: 'KEY', help: 'only jobs of this group' }),
+  tenant: filterField({ label: 'Tenant', placeholder: 'TENANT', help: 'only jobs of this tenant' }),
 };
 
 export const jobList = defineList({

@@ -15,6 +15,7 @@ import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
 import { adviseOnRepair } from '../jobs/advice.ts';
 import { findOpenChild } from '../jobs/children.ts';
+import { explainRefusedRetry, getShownReason, omitRetries } from '../jobs/closure.ts';
 import { namePause, needsWorker, readPausedQueues } from '../jobs/pauses.ts';
 import { describeSavedSteps, nameJob } from '../jobs/phrases.ts';
 import { requireJob } from '../jobs/rows.ts';
@@ -97,9 +98,11 @@ async function followWaits(source: Source, job: JobRow, depth: number): Promise<
   );
   // The holder gets no cancel button here, because the chain's first cause already has that button.
   const cancel = depth > 1 ? findCancelOffer(job, formatKey(job)) : undefined;
+  const refusal = await explainRefusedRetry(source.backend.store, job);
+  const toContinue = omitRetries(listOffersToContinue(source, job), refusal !== undefined);
   const cause = {
-    ...(await describeCause(source, job, ahead)),
-    offers: [...listOffersToContinue(source, job), ...(cancel ? [cancel] : [])],
+    ...(await describeCause(source, job, ahead, refusal)),
+    offers: [...toContinue, ...(cancel ? [cancel] : [])],
   };
   if (depth === maxDepth) return [cause];
   if (job.reason === 'group' && ahead?.job && findAwaitedEvent(ahead.job))
@@ -114,6 +117,7 @@ async function describeCause(
   source: Source,
   job: JobRow,
   ahead: JobAhead | undefined,
+  refusedRetry: Text | undefined,
 ): Promise<Omit<Cause, 'offers'>> {
   // `predicate` is a phrase such as "waits for a retry", and `outlook` says what happens if nobody acts.
   const { predicate, outlook } = describeState(job, source.backend.clock.now());
@@ -125,14 +129,14 @@ async function describeCause(
   const kindIfNotWaiting =
     job.status === 'queued' || job.status === 'running' ? job.status : 'failed';
   return {
-    kind: job.reason ?? kindIfNotWaiting,
+    kind: getShownReason(job) ?? kindIfNotWaiting,
     title: say`${nameJob(job)} ${predicate}`,
     detail: joinSentences(
       ahead?.sentence,
       // The outlook would be wrong if the job was removed from the config, or if its queue is paused.
       describeRemoval(source, job) ?? pause ?? outlook,
       describeOutage(source, job),
-      ...adviseOnRepair(job),
+      ...(refusedRetry ? [refusedRetry] : adviseOnRepair(job)),
     ),
   };
 }

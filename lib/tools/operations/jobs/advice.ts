@@ -18,7 +18,7 @@ import { nameFailure } from './phrases.ts';
 
 /** Says how to repair a failed job, with one item for each step or warning. Other jobs get at most a warning. */
 export function adviseOnRepair(job: JobRow, keyState?: KeyState): readonly Text[] {
-  if (job.erasedAt !== undefined) return [];
+  if (job.erasedAt !== undefined || job.closure === 'erase') return [];
   // A list that a worker is submitting right now is no reason to warn.
   if (job.reason === 'retry' || job.status === 'cancelled')
     return listPresent(warnOfUnfinishedJob(job));

@@ -41,9 +41,11 @@ export interface JobFilters<Time = Instant> {
   readonly until?: Time | undefined;
   /** The key of a group, such as a customer's id. */
   readonly group?: string | undefined;
+  readonly tenant?: string | undefined;
 }
 
 /** Whether more than a name is given. An action on many jobs requires that, because a key may have been forgotten. */
-export function hasFilter({ status, error, since, until, group }: JobFilters<unknown>): boolean {
-  return [status, error, since, until, group].some((value) => value !== undefined);
+export function hasFilter(filters: JobFilters<unknown>): boolean {
+  const { status, error, since, until, group, tenant } = filters;
+  return [status, error, since, until, group, tenant].some((value) => value !== undefined);
 }

@@ -12,7 +12,7 @@ const openTab = useBrowser();
 
 let scene: Scene;
 beforeAll(async () => {
-  scene = await startScene();
+  scene = await startScene({ hasTenants: true });
 });
 afterAll(() => scene[Symbol.asyncDispose]());
 
@@ -30,6 +30,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     'message-group',
     'schedules',
     'events',
+    'tenant',
   ] as const;
 
   it.each(pages)('%s', async (name) => {

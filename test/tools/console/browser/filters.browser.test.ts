@@ -13,7 +13,7 @@ const exceptions = {
 };
 
 it("shows each filter of the command line's lists", async () => {
-  await using scene = await startScene();
+  await using scene = await startScene({ hasTenants: true });
   const source = scene.dev.getSource();
   const database = {
     call: async <Result>() => ({ database: 'shop', now: 0, groups: [] }) as Result,

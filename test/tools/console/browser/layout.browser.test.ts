@@ -12,7 +12,7 @@ const openTab = useBrowser();
 
 let scene: Scene;
 beforeAll(async () => {
-  scene = await startScene();
+  scene = await startScene({ hasTenants: true });
   const key = 'long-'.repeat(4) + 'x'.repeat(100);
   const input = { sellerId: key, cents: 100, iban: 'DE00' };
   await scene.local.jobs.submit(scene.jobs.payout, { key, input });

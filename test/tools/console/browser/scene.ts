@@ -1,9 +1,10 @@
-import { type Duration, hours, minutes, seconds } from 'lanekeeper';
+import { type Duration, hours, minutes, seconds, tenantAction } from 'lanekeeper';
 import { createJobId } from '../../../../lib/core/stored/job-keys.ts';
 import type { LocalEnvironment } from '../../../../lib/local/index.ts';
 import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 import type { Source } from '../../../../lib/tools/operations/source.ts';
 import { startLocalSource } from '../../../support/local-source.ts';
+import { sync } from '../../cli/tenants.config.ts';
 import { defineMarketplace } from './scene-jobs.ts';
 
 /** An address for each page. */
@@ -24,22 +25,28 @@ export const sceneAddresses = {
   events: 'events',
   limit: 'limit?name=bank',
   tables: 'tables',
+  tenant: 'tenant?tenant=seller-7001',
 } as const;
 
 export type Scene = Awaited<ReturnType<typeof startScene>>;
 
-/** Runs a marketplace in memory until it has every kind of problem. Its clock then stands still. */
-export async function startScene() {
+/**
+ * Runs a marketplace in memory until it has every kind of problem. Its clock then stands still.
+ *
+ * @param options.hasTenants - adds a tenant that is being erased, which the address `tenant` needs
+ */
+export async function startScene({ hasTenants = false } = {}) {
   const market = defineMarketplace(
     (duration): Promise<void> => local.backend.clock.sleep(duration),
   );
   const { local, dev } = startLocalSource({
-    jobs: Object.values(market.jobs),
+    jobs: [...Object.values(market.jobs), ...(hasTenants ? [sync] : [])],
     queues: Object.values(market.queues),
     workers: 4,
     now: new Date('2026-12-01T16:52:00Z'),
   });
   await causeProblems(local, market);
+  if (hasTenants) await eraseTenant(local, 'seller-7001');
 
   const { queues, catalog } = dev.getSource();
   const place = { account: '123456789012', region: 'eu-central-1' };
@@ -80,6 +87,13 @@ export async function startScene() {
     ...sources,
     [Symbol.asyncDispose]: () => local[Symbol.asyncDispose](),
   };
+}
+
+async function eraseTenant(local: LocalEnvironment<string>, tenant: string) {
+  await local.jobs.submit(sync, { key: 'sync-1', input: { shop: tenant } });
+  for (const action of ['erase', 'reopen'] as const)
+    await local.jobs.submit(tenantAction, { key: action, input: { tenant, action } });
+  await local.clock.advance(seconds(1));
 }
 
 async function causeProblems(

@@ -63,6 +63,8 @@ interface FiltersProps<Name extends ReadName> {
   readonly omit?: readonly (keyof Request<Name>)[];
   /** Is called with the values of the fields whenever the user applies them, even if none has changed. */
   readonly onApply?: (filters: Readonly<Record<string, string | undefined>>) => void;
+  /** The label of the button that applies the fields. @default "Filter" */
+  readonly button?: string;
   readonly children?: ComponentChildren;
 }
 
@@ -72,6 +74,7 @@ export function Filters<Name extends ReadName>({
   choices,
   omit = [],
   onApply,
+  button = 'Filter',
   children,
 }: FiltersProps<Name>) {
   const { route } = useLocation();
@@ -109,7 +112,7 @@ export function Filters<Name extends ReadName>({
           value={values[field.name]}
         />
       ))}
-      {fields.some((field) => !field.choices) && <button type="submit">Filter</button>}
+      {fields.some((field) => !field.choices) && <button type="submit">{button}</button>}
     </form>
   );
 }

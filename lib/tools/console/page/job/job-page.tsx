@@ -1,6 +1,7 @@
 import { useRef, useState } from 'preact/hooks';
 import { formatKey } from '../../../operations/format.ts';
 import type { JobDetails } from '../../../operations/jobs/views.ts';
+import { linkTenant, say } from '../../../operations/text.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { FactList } from '../components/fact-list.tsx';
 import { useListAddress } from '../components/list.tsx';
@@ -88,6 +89,11 @@ function JobTitle({ details: { job, sentence, advice, offers } }: { details: Job
         <p>
           <Sentence text={sentence} />
         </p>
+        {job.tenant !== undefined && (
+          <p>
+            <Sentence text={say`It belongs to the tenant ${linkTenant(job.tenant)}.`} />
+          </p>
+        )}
         <FactList facts={advice} />
       </div>
     </>

@@ -12,11 +12,11 @@ interface BulkButtonsProps {
 
 /** Retries or cancels all jobs that match the filters. It offers only the actions that jobs of that status allow. */
 export function BulkButtons({ filters, retryLabel, cancelLabel, list }: BulkButtonsProps) {
-  const { name, status, error, since, until, group } = filters;
+  const { name, status, error, since, until, group, tenant } = filters;
   const isFinal = status === 'succeeded' || status === 'cancelled' || status === 'superseded';
   if (isFinal || !hasFilter(filters)) return null;
   // Each filter must be a key, even if it isn't set, because the dialog would otherwise ask for it.
-  const request = { name, status, error, since, until, group };
+  const request = { name, status, error, since, until, group, tenant };
   const retried = retriedStatuses.find((each) => each === status);
   return (
     <>

@@ -6,7 +6,7 @@ import { pages } from '../pages.tsx';
 import { useSource } from './source.ts';
 
 export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }) {
-  const { isInMemory } = useSource();
+  const source = useSource();
   return (
     <nav class="sidebar" aria-label="Pages">
       <div>
@@ -20,9 +20,9 @@ export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }
         <SearchField />
         <div class="menu">
           {pages.map(
-            ({ name, menu, needsMemory }) =>
+            ({ name, menu, needs }) =>
               menu &&
-              (isInMemory || !needsMemory) && (
+              (!needs || source[needs]) && (
                 <a key={name} href={name} aria-current={name === current ? 'page' : undefined}>
                   <menu.Icon />
                   {menu.label}

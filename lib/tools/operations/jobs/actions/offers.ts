@@ -5,6 +5,7 @@
  * `source` is the deployment or the local dev server, and its `catalog` lists the jobs that the user's config defines.
  */
 
+import { tenantJobName } from '../../../../core/stored/names.ts';
 import type { Instant } from '../../../../core/time.ts';
 import { canCancel } from '../../../../jobs/client/decide-cancel.ts';
 import {
@@ -22,6 +23,7 @@ import {
 } from '../../../../jobs/steps/forget-steps.ts';
 import { isRemoved } from '../../catalog.ts';
 import type { JobSource } from '../../source.ts';
+import { isPausedAction } from '../closure.ts';
 import { findRow, isOutdated, type KeyState } from '../debounce.ts';
 import type { Offer, SeenJob } from './requests.ts';
 import { canSkip } from './skip-wait.ts';
@@ -72,7 +74,7 @@ export function listOffersToContinue(
   const retry = (label: string): Offer => ({ kind: 'retry', label, job: seen, force: false });
   if (canRunAgain(job)) return listOffersToRunAgain(job);
   // `reason` says what a waiting job is waiting for, such as its next attempt (`retry`) or a point in time (`time`).
-  if (job.reason === 'retry') return [retry('Retry now')];
+  if (job.reason === 'retry') return [retry(nameEarlyRetry(job))];
   // A job with generation 0 has never run, so it isn't sleeping, but waiting for its `startAt` or its quiet time.
   const waitsForStartTime = job.reason === 'time' && job.generation === 0;
   if (waitsForStartTime) return [retry('Start now')];
@@ -88,6 +90,8 @@ export function listOffersToContinue(
     offers.push({ kind: 'skip', label: 'Skip the wait', job: seen });
   return offers;
 }
+
+const nameEarlyRetry = (job: JobRow): string => (isPausedAction(job) ? 'Check now' : 'Retry now');
 
 /**
  * Lists the ways to run a failed job, or a cancelled child job, again. A plain retry keeps all the job's saved steps,
@@ -119,6 +123,8 @@ function listOffersToRunAgain(job: JobRow): readonly Offer[] {
     if (needsForce) retries.unshift(retryFromStep);
     else retries.push(retryFromStep);
   }
+  // A corrected input could turn a tenant's closing into an erasure, without the warnings of `tenants erase`.
+  if (job.name === tenantJobName) return retries;
   const isNotified = listRecords(job, 'notification').length > 0;
   return [
     ...retries,

@@ -7,12 +7,14 @@ import { createJobId } from '../../../../core/stored/job-keys.ts';
 import { checkReason, decideOperatorAction } from '../../../../jobs/client/operator-actions.ts';
 import { readJobOrThrow, readWellFormedJob } from '../../../../jobs/engine/malformed-rows.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
+import { requireOpenTenants } from '../../../../jobs/row/tenant-row.ts';
 import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';
 import { requireSameJob } from '../../../../jobs/submit/same-job.ts';
 import type { ActionOutcome, Preview } from '../../action.ts';
 import { formatKey } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
 import { say, type Text } from '../../text.ts';
+import { explainRefusedRetry } from '../closure.ts';
 import { readKeyState } from '../debounce.ts';
 import {
   checkCorrection,
@@ -96,7 +98,11 @@ async function forecastOnJob(
 ): Promise<Forecast> {
   const now = source.backend.clock.now();
   switch (action.kind) {
-    case 'retry':
+    case 'retry': {
+      const message = job && (await explainRefusedRetry(source.backend.store, job));
+      if (message) return { outcome: { kind: 'refused', message }, effects: [] };
+      return forecastChange(source, action, job);
+    }
     case 'cancel':
       return forecastChange(source, action, job);
     case 'notify': {
@@ -119,6 +125,7 @@ async function forecastSubmission(
   job: JobRow | undefined,
 ): Promise<Forecast> {
   const request = await requireChecks(source).checkRequest(name, { key, input });
+  await requireOpenTenants(source.backend.store, [request]);
   if (job !== undefined) {
     // Like a real submission, this throws if the key already belongs to a job with a different input.
     requireSameJob(job, { ...request, input: request.json });
