@@ -10,10 +10,10 @@ export interface AttemptInternals {
 
 const internalsField = Symbol.for('lanekeeper.attempt');
 
-/** Returns a hidden field to spread into the `job` argument. */
+/** Returns a hidden field to spread into the `job` argument. It is a function, so that a log doesn't print it. */
 export const carryInternals = (internals: AttemptInternals): object => ({
-  [internalsField]: internals,
+  [internalsField]: () => internals,
 });
 
 export const getInternals = (argument: object): AttemptInternals =>
-  Reflect.get(argument, internalsField);
+  Reflect.get(argument, internalsField)();

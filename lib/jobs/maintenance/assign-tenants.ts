@@ -8,6 +8,7 @@ import { forEachConcurrently } from '../../core/concurrency.ts';
 import { fatal, isFailure } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Store } from '../../core/ports/store.ts';
+import { parseJobName } from '../../core/stored/job-keys.ts';
 import { tenantJobName } from '../../core/stored/names.ts';
 import { formatIssues, runSchema } from '../../core/values/schema.ts';
 import { getDefinition, type JobDefinition } from '../definition/job-definition.ts';
@@ -23,23 +24,46 @@ import { buildTenantFields, readTenantRow } from '../row/tenant-row.ts';
 
 const concurrency = 16;
 
+/** Where an unassigned job gets its tenant from. */
+export type TenantSource =
+  /** An ancestor has the tenant already. */
+  | { readonly kind: 'known'; readonly tenant: string }
+  /** The tenant can be computed from the input of the job itself or of an ancestor. */
+  | { readonly kind: 'input'; readonly job: JobRow }
+  /** The ancestor whose input would tell the tenant has been erased or deleted. */
+  | { readonly kind: 'lost' };
+
+type HasSetting = (jobName: string) => boolean;
+
 /**
- * Returns the job from which an unassigned job gets its tenant, which is the job itself or one of its ancestors. It
- * returns `undefined` for any other job, and if the input that would tell the tenant is gone.
+ * Returns `undefined` unless the job is unassigned. A job whose own input is gone doesn't count as unassigned.
  *
  * @param hasSetting - says whether the jobs with this name have the setting `tenant`
  */
 export async function findTenantSource(
   store: Store,
   job: JobRow,
-  hasSetting: (jobName: string) => boolean,
-): Promise<JobRow | undefined> {
-  if (job.tenant !== undefined || job.name === tenantJobName) return undefined;
-  if (hasSetting(job.name)) return (job.input ?? job.inputKey) === undefined ? undefined : job;
-  const parent = job.parent && (await readWellFormedJob(store, job.parent.id));
-  if (parent === undefined || parent.incarnation !== job.parent?.incarnation) return undefined;
-  return parent.tenant === undefined ? findTenantSource(store, parent, hasSetting) : parent;
+  hasSetting: HasSetting,
+): Promise<TenantSource | undefined> {
+  if (job.tenant !== undefined || !hasInput(job)) return undefined;
+  return findInFamily(store, job, hasSetting);
 }
+
+async function findInFamily(
+  store: Store,
+  job: JobRow,
+  hasSetting: HasSetting,
+): Promise<TenantSource | undefined> {
+  if (job.tenant !== undefined) return { kind: 'known', tenant: job.tenant };
+  if (hasSetting(job.name)) return hasInput(job) ? { kind: 'input', job } : { kind: 'lost' };
+  if (job.parent === undefined || job.name === tenantJobName) return undefined;
+  const parent = await readWellFormedJob(store, job.parent.id);
+  if (parent?.incarnation === job.parent.incarnation)
+    return findInFamily(store, parent, hasSetting);
+  return hasSetting(parseJobName(job.parent.id)) ? { kind: 'lost' } : undefined;
+}
+
+const hasInput = ({ input, inputKey }: JobRow): boolean => (input ?? inputKey) !== undefined;
 
 /** Gives the unassigned jobs their tenants during one run of `lanekeeper reindex`. */
 export class TenantAssignment {
@@ -94,9 +118,14 @@ export class TenantAssignment {
   async #findTenant(job: JobRow): Promise<string | undefined> {
     const hasSetting = (name: string) => this.#definitions.has(name);
     const source = await findTenantSource(this.#engine.store, job, hasSetting);
-    if (source === undefined || source.tenant !== undefined) return source?.tenant;
-    const definition = this.#definitions.get(source.name) as JobDefinition;
-    return computeTenant(definition, await readStoredInput(this.#backend.bucket, source));
+    if (source === undefined || source.kind === 'known') return source?.tenant;
+    if (source.kind === 'lost')
+      throw fatal(
+        'tenant-invalid',
+        `the job that started it is gone, so job "${job.name}" needs a setting "tenant" of its own`,
+      );
+    const definition = this.#definitions.get(source.job.name) as JobDefinition;
+    return computeTenant(definition, await readStoredInput(this.#backend.bucket, source.job));
   }
 }
 

@@ -38,7 +38,10 @@ export interface TenantRow {
   readonly action?: ActionProgress | undefined;
 }
 
-export interface ActionProgress {
+/** A tenant's row while an action is under way. */
+export type BusyTenant = TenantRow & { readonly action: ActionProgress };
+
+interface ActionProgress {
   /** The incarnation of the action's job, which tells this action from an earlier one that was cancelled. */
   readonly incarnation: string;
   /** When the action began, or when an operator retried it. */

@@ -9,7 +9,7 @@ import type { AttemptState } from '../attempt/attempt.ts';
 import type { Engine } from '../engine/engine.ts';
 import { interpretRow } from '../fencing.ts';
 import type { AttemptInternals } from '../handler/attempt-internals.ts';
-import type { RunningJob } from '../row/job-row.ts';
+import type { JobRow, RunningJob } from '../row/job-row.ts';
 import type { TenantRow } from '../row/tenant-row.ts';
 import { buildCommitWrite } from '../steps/commit-step.ts';
 import { noFailures } from '../transitions.ts';
@@ -35,6 +35,11 @@ export class ActionRun {
   /** Tells this action from the tenant's other actions. */
   get incarnation(): string {
     return this.#attempt.job.incarnation;
+  }
+
+  /** Whether a job is a child of the parent that waits for this action. */
+  isSiblingOf({ parent }: JobRow): boolean {
+    return parent !== undefined && parent.incarnation === this.#attempt.job.parent?.incarnation;
   }
 
   /** Whether to stop, and leave the remaining work to the next attempt. That includes a request to cancel the action. */

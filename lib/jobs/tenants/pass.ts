@@ -1,36 +1,18 @@
 /*
- * A *pass* visits each job of a closed tenant once, through the index `tenant`. It cancels the jobs that are unfinished
- * or block their group. For an erasure, it also *marks* each job, after which the cleanup function deletes the job.
+ * A *pass* visits each job of a closed tenant once, through the index `tenant`. visit.ts decides what happens to each.
  *
  * The order of the visits doesn't matter, because no worker runs a closed tenant's job (handler/check-tenant.ts).
  */
 
 import { forEachConcurrently } from '../../core/concurrency.ts';
-import { isFailure } from '../../core/failures/failure.ts';
 import { sleepUntil } from '../../core/ports/clock.ts';
 import type { Row } from '../../core/ports/store.ts';
-import { parseJobId } from '../../core/stored/job-keys.ts';
 import { shards, tables, tenantIndex } from '../../core/stored/names.ts';
 import { formatTenantKey } from '../../core/stored/tenant-keys.ts';
-import { addDuration, type Instant, milliseconds, multiply, seconds } from '../../core/time.ts';
-import { decideCancel } from '../client/decide-cancel.ts';
-import { findDueAfterReconcile, hasLeftovers, hasUnreconciledChange } from '../engine/due.ts';
-import { type Decision, updateJob } from '../engine/engine.ts';
-import { buildUpdate, type Transition } from '../engine/job-writes.ts';
-import { unchangedConditions } from '../fencing.ts';
-import { isActive, type JobRow } from '../row/job-row.ts';
-import {
-  type ActionProgress,
-  closureReason,
-  getClosure,
-  type Pass,
-  type TenantRow,
-} from '../row/tenant-row.ts';
-import { keepsNotifications } from '../steps/waits/waits.ts';
+import { addDuration, milliseconds, multiply, seconds } from '../../core/time.ts';
+import { type BusyTenant, getClosure, type Pass } from '../row/tenant-row.ts';
 import type { ActionRun } from './action-run.ts';
-
-/** A tenant's row while an action is under way. */
-export type BusyTenant = TenantRow & { readonly action: ActionProgress };
+import { type Visit, visitEntry } from './visit.ts';
 
 /** How many entries we visit between two looks at the clock, and how many of them in parallel. */
 const pageSize = 200;
@@ -103,60 +85,4 @@ async function visitPage(run: ActionRun, row: BusyTenant, pass: Pass): Promise<P
 
 function toPosition({ pk, sk, tenantKey, incarnation }: Row): Pass['after'] {
   return { pk, sk, tenantKey, incarnation } as Pass['after'];
-}
-
-/** What a pass has learned about one job. */
-type Visit = Readonly<
-  Partial<Record<'isFound' | 'wasActive' | 'isCancelled' | 'wasChanged', boolean>>
->;
-
-async function visitEntry(run: ActionRun, row: BusyTenant, entry: Row): Promise<Visit> {
-  // The hourly passes of an erasure only count the marked jobs, so they don't need their rows.
-  if (row.action.isQuiet && entry['closure'] === 'erase') return { isFound: true };
-  try {
-    return await updateJob(run.engine, parseJobId(entry), (job, now) =>
-      // The index can lag, so the job may be deleted, and another tenant's job may have its key by now.
-      job?.tenant === run.tenant ? decideVisit(job, row, now) : { result: {} },
-    );
-  } catch (error) {
-    // No worker can run a damaged job, so it doesn't keep the tenant from closing. But an erasure has to name it.
-    if (isFailure(error, 'row-malformed')) return { isFound: true };
-    throw error;
-  }
-}
-
-function decideVisit(job: JobRow, row: TenantRow, now: Instant): Decision<Visit> {
-  const transition = chooseTransition(job, row, now);
-  const { status, closure, changedAt } = transition?.job ?? job;
-  const result = {
-    isFound: true,
-    wasActive: isActive(job),
-    isCancelled: status === 'cancelled' && closure !== undefined && changedAt >= row.closedAt,
-    wasChanged: transition !== undefined,
-  };
-  return transition ? { result, transition } : { result };
-}
-
-function chooseTransition(job: JobRow, row: TenantRow, now: Instant): Transition | undefined {
-  const closure = getClosure(row);
-  // As `jobs.erase` does, we cancel a failed job that has unread notifications, so that a consumer can deal with them.
-  if (isActive(job) || (closure === 'erase' && keepsNotifications(job)))
-    return decideCancel(job, { force: false, reason: closureReason, closure }, now).transition;
-  return closure === 'erase' && job.closure !== 'erase' ? buildMark(job, now) : undefined;
-}
-
-/**
- * Marks a job that has ended. The write keeps `changedAt`, from which the day until the deletion counts. It raises the
- * version, because otherwise:
- * 1. The relay reads the job, which has no retention.
- * 2. We mark the job, and make it due for the cleanup function.
- * 3. The relay records that nothing is due for the job, which is then never deleted.
- */
-function buildMark(job: JobRow, now: Instant): Transition {
-  const marked = { ...job, closure: 'erase', version: job.version + 1 } as const;
-  // A job with pending work keeps its due time. Whoever does that work then makes the job due for its deletion.
-  const hasPendingWork = hasUnreconciledChange(job) || hasLeftovers(job);
-  const due = hasPendingWork ? {} : findDueAfterReconcile(marked, { now, retention: undefined });
-  const update = buildUpdate(job, { closure: 'erase', ...due }, unchangedConditions(job));
-  return { job: marked, writes: [{ ...update, add: { version: 1 } }] };
 }

@@ -28,10 +28,10 @@ import type { DefinedJob } from '../declare-job.ts';
 import { defineJob } from '../define-job.ts';
 import type { Attempt } from '../definition/attempt-api.ts';
 import { getInternals } from '../handler/attempt-internals.ts';
-import { type Closure, readTenantRow, type TenantRow } from '../row/tenant-row.ts';
+import { type BusyTenant, type Closure, readTenantRow, type TenantRow } from '../row/tenant-row.ts';
 import { ActionRun } from './action-run.ts';
 import { notErased } from './not-erased.ts';
-import { type BusyTenant, continuePass, isComplete, readEntries, withPass } from './pass.ts';
+import { continuePass, isComplete, readEntries, withPass } from './pass.ts';
 import { type TenantActionInput, type TenantActionOutput, tenantAction } from './tenant-action.ts';
 import { findUnassignedJobs, longestIndexLag, type TenantSources } from './unassigned-jobs.ts';
 

@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
 import {
   defineJob,
-  type Failure,
   type Instant,
   type JobClient,
   type JobView,
@@ -61,7 +60,7 @@ describe("a job's view", () => {
   it('has its last failure while it is unfinished, and then the time of its end', async () => {
     const view = await jobs.wait(sync, 'a', { timeout: minutes(1) });
 
-    if (!view.ended) expectTypeOf(view.lastFailure).toEqualTypeOf<Failure | undefined>();
+    if (!view.ended) expectTypeOf(view.lastFailure?.code).toEqualTypeOf<string | undefined>();
     else if (view.status !== 'erased') expectTypeOf(view.endedAt).toEqualTypeOf<Instant>();
   });
 });

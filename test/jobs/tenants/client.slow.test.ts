@@ -53,6 +53,27 @@ describe("listing a tenant's jobs", () => {
     expect(await listKeys({ group: 'order-2' })).toEqual([]);
   });
 
+  it('gives views of retrying jobs that a step can save', async () => {
+    const look = defineJob({
+      name: 'look',
+      input,
+      uses: [send],
+      retry: { maxAttempts: 1 },
+      async run(job) {
+        // A JavaScript user may return the whole view.
+        await job.step('look', () => job.jobs.get(send, 'c') as Promise<never>);
+      },
+    });
+    await using local = await startLocal({ jobs: [send, look] });
+    await local.jobs.submit(send, request('acme', 'c', 'order-1'));
+    await local.clock.advance(seconds(1));
+
+    await local.jobs.submit(look, request('acme', 'l'));
+    await local.clock.advance(seconds(1));
+
+    expect(await getStatus(local, look, 'l')).toBe('succeeded');
+  });
+
   it("refuses a missing tenant instead of listing everybody's jobs", async () => {
     await using local = await startLocal({ jobs: [sync, send, audit] });
 

@@ -1,7 +1,15 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { createJobId } from '../../../lib/core/stored/job-keys.ts';
-import { days, defineJob, hours, minutes, seconds, tenantAction } from '../../../lib/index.ts';
+import {
+  days,
+  defineJob,
+  hours,
+  minutes,
+  permanent,
+  seconds,
+  tenantAction,
+} from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { act, dumpTables, getStatus, getTenantStatus, ofShop, request } from './helpers.ts';
 
@@ -49,7 +57,7 @@ describe('erasing a tenant', () => {
     ]);
     expect(await local.jobs.getTenant('acme')).toEqual({
       status: 'erased',
-      cancelled: 0,
+      cancelled: 2,
       remaining: 0,
     });
   });
@@ -124,6 +132,71 @@ describe('erasing a tenant', () => {
 
     expect(local.triggeredFaults()).toHaveLength(1);
     expect(await getStatus(local, tenantAction, 'erase/acme')).toBe('succeeded');
+  });
+
+  it("isn't held up by a daily list, which stores none of the tenant's data", async () => {
+    const daily = defineJob({
+      name: 'daily',
+      input: v.null(),
+      uses: [sync],
+      schedules: { twice: { cron: '0 */12 * * *', input: null } },
+      async run(job) {
+        await job.submit('each', sync, request('acme', `a/${job.key}`, 'secret'));
+        const children = ['acme', 'other'].map((shop) => ({
+          input: { shop, text: `${shop}-secret` },
+        }));
+        await job.all('all', sync, children);
+      },
+    });
+    await using local = await startLocal({ jobs: [sync, daily] });
+    await act(local, 'erase');
+
+    await local.clock.advance(days(2));
+
+    expect(await getTenantStatus(local)).toBe('erased');
+    expect(await dumpTables(local)).not.toMatch(/"secret|acme-secret/);
+    expect(await local.jobs.list(sync, { tenant: 'other' }).toArray()).toHaveLength(4);
+    expect(local.events(daily)[0]?.data).toMatchObject({ code: 'child-failed' });
+  });
+
+  it('deletes the children of a parent that waits for the erasure', async () => {
+    const offboard = defineJob({
+      name: 'offboard',
+      input: v.null(),
+      uses: [sync, tenantAction],
+      async run(job) {
+        await job.call('export', sync, request('acme', 'export'));
+        await job.call('erase', tenantAction, { input: { tenant: 'acme', action: 'erase' } });
+      },
+    });
+    await using local = await startLocal({ jobs: [sync, offboard] });
+
+    await local.jobs.submit(offboard, { key: 'o', input: null });
+    await local.clock.advance(days(2));
+
+    expect(await getStatus(local, offboard, 'o')).toBe('succeeded');
+    expect(await getStatus(local, sync, 'export')).toBeUndefined();
+  });
+
+  it('cancels a job that has failed unexpectedly, so that a consumer can refund it', async () => {
+    const purchase = defineJob({
+      ...ofShop,
+      name: 'purchase',
+      retry: { maxAttempts: 1 },
+      async run({ key }) {
+        throw key === 'bug' ? new TypeError('no total') : permanent('declined', 'no');
+      },
+    });
+    await using local = await startLocal({ jobs: [purchase] });
+    for (const key of ['bug', 'declined']) await local.jobs.submit(purchase, request('acme', key));
+    await local.clock.advance(days(2));
+
+    await act(local, 'erase');
+    await local.clock.advance(hours(2));
+
+    const cancelled = local.events(purchase).filter(({ type }) => type === 'purchase.cancelled');
+    expect(cancelled.map(({ job }) => job.key)).toEqual(['bug']);
+    expect(await getStatus(local, purchase, 'bug')).toBe('cancelled');
   });
 
   it('refuses a returning tenant at first, whose old keys then start new jobs', async () => {

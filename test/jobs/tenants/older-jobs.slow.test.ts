@@ -79,9 +79,30 @@ describe('an erasure', () => {
     await forgetTenant(local, part, 'child');
 
     await act(local, 'erase');
+    await local.clock.advance(days(2));
+
+    await expectErasureToName(local, createJobId('part', 'child'));
+    expect(await reindexJobs(local.backend, { jobs })).toMatchObject({ assignedJobs: 1 });
+  });
+
+  it("names an older child whose parent's input is gone, until the child has its own setting", async () => {
+    await using local = await startLocal({ jobs });
+    await storeOldJob(local, 'acme', 'parent');
+    await forgetTenant(local, part, 'child');
+    await local.jobs.erase(sync, 'parent');
+
+    await act(local, 'erase');
     await local.runUntilIdle();
 
     await expectErasureToName(local, createJobId('part', 'child'));
+    expect((await reindexJobs(local.backend, { jobs })).problems).toEqual([
+      expect.stringContaining('job "part" needs a setting "tenant" of its own'),
+    ]);
+    const withSetting = [sync, declareJob({ ...ofShop, name: 'part' })];
+    expect(await reindexJobs(local.backend, { jobs: withSetting })).toMatchObject({
+      assignedJobs: 1,
+      problems: [],
+    });
   });
 
   it('fails for a job that outdated code has submitted since an earlier erasure', async () => {
