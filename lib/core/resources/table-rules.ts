@@ -4,7 +4,7 @@
  * them on the deployed tables. We only describe each problem here. The caller adds advice on how to fix it.
  */
 
-import { type IndexDefinition, jobIndexes } from '../stored/names.ts';
+import { type IndexDefinition, jobIndexes, jobIndexesWithTenants } from '../stored/names.ts';
 
 /** A table as `DescribeTable` returns it. CloudFormation has the same names. */
 export interface TableShape {
@@ -43,11 +43,16 @@ export type TableProblem = { readonly text: string } & (
     }
 );
 
-export function findJobsTableProblems(table: TableShape): readonly TableProblem[] {
+/** Returns the indexes that a jobs table needs. `hasTenants` says whether one of the jobs has the setting `tenant`. */
+export function listJobIndexes(hasTenants: boolean): readonly IndexDefinition[] {
+  return hasTenants ? jobIndexesWithTenants : jobIndexes;
+}
+
+export function findJobsTableProblems(table: TableShape, hasTenants: boolean): readonly TableProblem[] {
   return [
     ...findKeyProblems(table),
     ...findStreamProblems(table),
-    ...jobIndexes.flatMap((index) => findIndexProblems(table, index)),
+    ...listJobIndexes(hasTenants).flatMap((index) => findIndexProblems(table, index)),
   ];
 }
 

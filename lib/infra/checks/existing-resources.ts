@@ -6,6 +6,7 @@
  * `Queue.fromQueueArn`. `lanekeeper doctor` checks those after the deployment.
  */
 
+import { deploysTenants } from '../../plan/config/project.ts';
 import {
   Annotations,
   ArnFormat,
@@ -59,7 +60,7 @@ export function checkExistingResources(
     ...requireSameLocation('bucket', bucket?.bucketArn, ['region']),
     ...requireSameLocation('eventBus', eventBus?.eventBusArn, ['region']),
     ...listKeyRules(lanekeeper, props),
-    ...listJobsTableRules(jobsTable),
+    ...listJobsTableRules(jobsTable, deploysTenants(plan)),
     ...listBucketRules(bucket?.node.defaultChild),
   ]);
   warnOfImportedPolicies(lanekeeper, props, plan);

@@ -16,12 +16,12 @@ interface DescribedTable extends TableShape {
 }
 
 /** Returns the results of the checks. Each rule with `holds: false` fails the synthesis with its `message`. */
-export function listJobsTableRules(jobsTable: IConstruct | undefined): readonly Rule[] {
+export function listJobsTableRules(jobsTable: IConstruct | undefined, hasTenants: boolean): readonly Rule[] {
   const table = jobsTable && readTableShape(jobsTable);
   if (table === undefined) return [];
   const timeToLiveProblem = findTimeToLiveProblem(table.timeToLiveAttribute);
   return [
-    ...findJobsTableProblems(table).map((problem) => ({
+    ...findJobsTableProblems(table, hasTenants).map((problem) => ({
       holds: false,
       message: `jobsTable ${problem.text}. ${describeTableFix(problem)}`,
     })),

@@ -5,6 +5,7 @@
  * roles, event source mappings and alarms. Queues, subscriptions and log groups always stay in the main stack.
  */
 
+import { tenantJobName } from '../../core/stored/names.ts';
 import { NestedStack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { sha256 } from '../../core/ids.ts';
@@ -23,7 +24,9 @@ const nestedStackCount = 8;
  */
 export function needsNestedStacks({ jobs, workers }: Plan): boolean {
   const handlers = workers.filter(({ kind }) => kind === 'queue' || kind === 'consumer');
-  return jobs.length + handlers.length > maxNamesInOneStack;
+  // The built-in job for tenants still fits. If it counted, adding the setting `tenant` could replace every function.
+  const ownJobs = jobs.filter(({ name }) => name !== tenantJobName);
+  return ownJobs.length + handlers.length > maxNamesInOneStack;
 }
 
 /** Returns the nested stack for the function and the alarms of a queue. It depends only on the queue's name. */

@@ -3,6 +3,7 @@
  * S3 bucket for the jobs' large inputs and files.
  */
 
+import { listJobIndexes } from '../../core/resources/table-rules.ts';
 import {
   CfnResource,
   Duration,
@@ -17,7 +18,7 @@ import {
 import { Construct } from 'constructs';
 import { readEmulator } from '../../aws/emulators.ts';
 import { fatal } from '../../core/failures/failure.ts';
-import { jobIndexes, tables } from '../../core/stored/names.ts';
+import { tables } from '../../core/stored/names.ts';
 import { acknowledgeRule } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
 import { guardTable } from './table-guard.ts';
@@ -30,7 +31,7 @@ const keysAndTtl = {
   timeToLiveAttribute: 'ttl',
 } as const;
 
-export function createJobsTable(scope: Construct, props: SharedProps): dynamodb.Table {
+export function createJobsTable(scope: Construct, props: SharedProps, hasTenants: boolean): dynamodb.Table {
   const stream = dynamodb.StreamViewType.NEW_IMAGE;
   const table = new dynamodb.Table(scope, 'Jobs', {
     ...getTableProps(props),
@@ -39,7 +40,7 @@ export function createJobsTable(scope: Construct, props: SharedProps): dynamodb.
   });
   // Each index gets only the attributes that it needs (`projects`). If it had a copy of the whole row, every write of a
   // job's step or progress would be billed a second time for the index.
-  for (const { index, key, sortKeyType, projects } of jobIndexes)
+  for (const { index, key, sortKeyType, projects } of listJobIndexes(hasTenants))
     table.addGlobalSecondaryIndex({
       indexName: index,
       partitionKey: { name: key.pk, type: STRING },

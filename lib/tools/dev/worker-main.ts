@@ -6,6 +6,7 @@
  * - If stdin has a *task* (JSON that says where the queues and tables are), the process also runs the handlers.
  */
 
+import { addTenantWorker } from '../../plan/config/tenants.ts';
 import { enableCompileCache, registerHooks } from 'node:module';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -67,10 +68,11 @@ async function load() {
   // run-handlers.ts loads the AWS SDK, which is slow, so we import that file only if we need it.
   const handlers = onlyReadsPlan ? undefined : await import('./run-handlers.ts');
   reportImports();
-  const config = await loadConfig(pathToFileURL(configFile));
+  const ownConfig = await loadConfig(pathToFileURL(configFile));
   // `engine` adds the queue and the topic of the built-in functions, which keep running even if a reload has removed
   // the last job.
-  const plan = createTopology(describeConfig(config), { engine: true });
+  const plan = createTopology(describeConfig(ownConfig), { engine: true });
+  const config = addTenantWorker(ownConfig);
   const wrap = await loadWrap(configFile, config);
   const emit = (event: DevEvent) => send({ kind: 'event', event });
   const settings = {

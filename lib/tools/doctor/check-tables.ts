@@ -13,7 +13,7 @@ import {
   findTimeToLiveProblem,
   type TableProblem,
 } from '../../core/resources/table-rules.ts';
-import { type IndexDefinition, tables } from '../../core/stored/names.ts';
+import { type IndexDefinition, tables, targets, tenantJobName } from '../../core/stored/names.ts';
 import { type DoctorContext, groupById } from './context.ts';
 import {
   collectFindings,
@@ -35,8 +35,9 @@ async function checkTable(context: DoctorContext, table: Resource): Promise<read
   );
   // The user's own tables may have any keys.
   if (!table.names.some(isBuiltInTable)) return [];
-  const findProblems = table.names.includes(tables.jobs) ? findJobsTableProblems : findKeyProblems;
-  const findings = findProblems(Table).map((problem) => {
+  const hasTenants = Object.hasOwn(context.targets, targets.job(tenantJobName));
+  const problems = table.names.includes(tables.jobs) ? findJobsTableProblems(Table, hasTenants) : findKeyProblems(Table);
+  const findings = problems.map((problem) => {
     const [advice, ...repair] = describeFix(problem, Table);
     return { ...createFinding(table, problem.code, `${problem.text}. ${advice}`), repair };
   });

@@ -1,3 +1,4 @@
+import { addTenantWorker } from '../../../lib/plan/config/tenants.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { type AwsSettings, onAws } from '../../../lib/aws/index.ts';
@@ -29,11 +30,12 @@ const pollInterval = 100;
  * timer's wake-ups in this process. Nothing is bundled or deployed, so its queues have no mappings.
  */
 export async function startRunningStack(
-  config: Config,
+  ownConfig: Config,
   { leaseDuration }: { readonly leaseDuration?: Duration } = {},
 ) {
+  const config = addTenantWorker(ownConfig);
   const { jobs = [] } = config;
-  const topology = createTopology(describeConfig(config), { engine: true });
+  const topology = createTopology(describeConfig(ownConfig), { engine: true });
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
   const prefix = uniqueName();
   const { queues, ...resources } = await createResources({ ...topology, endpoint, prefix });

@@ -3,6 +3,7 @@
 // iam-simulate is too slow for that, so this file evaluates the few kinds of statements that a plan has.
 // roles-and-runtime.emulator.test.ts lets iam-simulate judge a sample of the same calls.
 
+import { addTenantWorker } from '../../../lib/plan/config/tenants.ts';
 import { queueNameFromArn } from '../../../lib/batch/sqs-messages.ts';
 import { targets } from '../../../lib/core/stored/names.ts';
 import type { WrapBackend } from '../../../lib/local/compute/sandbox.ts';
@@ -27,7 +28,7 @@ interface Role extends Pick<PlannedFunction, 'id' | 'targets' | 'statements'> {
 export type Roles = Readonly<Record<string, Role | undefined>>;
 
 export function planRoles(config: Config, settings?: PlanSettings): Roles {
-  const description = describeDefinitions(config);
+  const description = describeDefinitions(addTenantWorker(config));
   const schedulesEntry = description.jobs.some((job) => job.hasSchedules) ? 'entry' : undefined;
   const project = { ...description, file: '', entries: {}, handWritten: [], schedulesEntry };
   const { workers, builtIns } = createPlan(project, settings);

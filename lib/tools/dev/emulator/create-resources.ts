@@ -1,9 +1,11 @@
+import { type ConfigDescription, deploysTenants } from '../../../plan/config/project.ts';
 import {
   CreateTableCommand,
   type CreateTableCommandInput,
   DescribeTableCommand,
   DescribeTimeToLiveCommand,
   DynamoDBClient,
+  UpdateTableCommand,
   UpdateTimeToLiveCommand,
   waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb';
@@ -23,14 +25,14 @@ import {
   resolveTable,
   type TableReference,
 } from '../../../core/ports/table.ts';
-import { formatKeys } from '../../../core/resources/table-rules.ts';
-import { jobIndexes, tables } from '../../../core/stored/names.ts';
+import { formatKeys, listJobIndexes } from '../../../core/resources/table-rules.ts';
+import { tables } from '../../../core/stored/names.ts';
 import { toSeconds } from '../../../core/time.ts';
 import type { PlannedQueue } from '../../../plan/topology.ts';
 import { DiagnosticHttpHandler } from '../../doctor/access-errors.ts';
 import { buildIndexInput } from '../../doctor/check-tables.ts';
 
-interface ResourcePlan {
+interface ResourcePlan extends Partial<Pick<ConfigDescription, 'tenantSources'>> {
   readonly endpoint: string;
   /** The names of all resources start with it. */
   readonly prefix: string;
@@ -95,10 +97,10 @@ async function createTables(client: DynamoDBClient, plan: ResourcePlan): Promise
     const { name, timeToLiveAttribute, ...keys } = resolveTable(table);
     const TableName = `${plan.prefix}-${name}`;
     const definition =
-      name === tables.jobs ? buildJobsTableInput(TableName) : buildTableInput(TableName, keys);
+      name === tables.jobs ? buildJobsTableInput(TableName, deploysTenants(plan)) : buildTableInput(TableName, keys);
     await client.send(new CreateTableCommand(definition)).catch((error: unknown) => {
       if (getErrorName(error) !== 'ResourceInUseException') throw error;
-      return requireSameKeys(client, definition, plan.endpoint);
+      return updateTable(client, definition, plan.endpoint);
     });
     await waitUntilTableExists({ client, maxWaitTime: 60, minDelay: 1 }, { TableName });
     await enableTimeToLive(client, TableName, timeToLiveAttribute);
@@ -115,19 +117,28 @@ async function enableTimeToLive(client: DynamoDBClient, TableName: string, Attri
   await client.send(new UpdateTimeToLiveCommand({ TableName, TimeToLiveSpecification }));
 }
 
-/** An emulator keeps its tables between runs, and the keys of a table can't be changed. */
-async function requireSameKeys(
+/**
+ * An emulator keeps its tables between runs. We add the indexes that a table needs by now, such as the index `tenant`,
+ * but its keys can't be changed.
+ */
+async function updateTable(
   client: DynamoDBClient,
   wanted: CreateTableCommandInput,
   endpoint: string,
 ): Promise<void> {
-  const { TableName } = wanted;
+  const { TableName, AttributeDefinitions, GlobalSecondaryIndexes = [] } = wanted;
   const { Table = {} } = await client.send(new DescribeTableCommand({ TableName }));
-  if (formatKeys(Table) === formatKeys(wanted)) return;
+  if (formatKeys(Table) !== formatKeys(wanted))
   throw fatal(
     'table-keys-wrong',
     `the table "${TableName}" has the keys ${formatKeys(Table)}, but the config has ${formatKeys(wanted)}. Delete the table and its rows from the emulator, and then start "lanekeeper dev" again: aws dynamodb delete-table --table-name ${TableName} --region ${await client.config.region()} --endpoint-url ${endpoint}`,
   );
+  const existing = Table.GlobalSecondaryIndexes?.map(({ IndexName }) => IndexName) ?? [];
+  for (const Create of GlobalSecondaryIndexes) {
+    if (existing.includes(Create.IndexName)) continue;
+    const GlobalSecondaryIndexUpdates = [{ Create }];
+    await client.send(new UpdateTableCommand({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates }));
+  }
 }
 
 const attributeTypes = { string: 'S', number: 'N', binary: 'B' } as const;
@@ -151,11 +162,12 @@ export function buildTableInput(
   };
 }
 
-/** The jobs table also has a stream and three indexes. */
-export function buildJobsTableInput(TableName: string): CreateTableCommandInput {
+/** The jobs table also has a stream and indexes. */
+export function buildJobsTableInput(TableName: string, hasTenants = false): CreateTableCommandInput {
+  const indexes = listJobIndexes(hasTenants);
   const table = buildTableInput(TableName);
-  // Two indexes share a sort key, which must be defined only once.
-  const indexKeys = jobIndexes.flatMap(({ key, sortKeyType }) => [
+  // Several indexes share a sort key, which must be defined only once.
+  const indexKeys = indexes.flatMap(({ key, sortKeyType }) => [
     [key.pk, 'S'] as const,
     [key.sk, sortKeyType] as const,
   ]);
@@ -168,7 +180,7 @@ export function buildJobsTableInput(TableName: string): CreateTableCommandInput 
       })),
     ),
     StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
-    GlobalSecondaryIndexes: jobIndexes.map(buildIndexInput),
+    GlobalSecondaryIndexes: indexes.map(buildIndexInput),
   };
 }
 
