@@ -74,7 +74,9 @@ export const jobIndexes: readonly IndexDefinition[] = [
 ];
 
 /** The indexes of a table `jobs` if one of the jobs has the setting `tenant`. */
-export const jobIndexesWithTenants: readonly IndexDefinition[] = [...jobIndexes, tenantIndex];
+export const jobIndexesWithTenants: readonly IndexDefinition[] =
+  // Bundlers keep a spread even if its result is unused, which would put the indexes into every function.
+  /* @__PURE__ */ jobIndexes.concat(tenantIndex);
 
 /**
  * The indexes `due`, `list`, `errors` and `tenant` spread their jobs over several partitions, by ending each partition
