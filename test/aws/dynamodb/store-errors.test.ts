@@ -52,6 +52,12 @@ it.each<[string, StubResponse, (store: Store) => Promise<unknown>, object]>([
     commitTwo,
     { code: 'row-too-large', action: 'give-up' },
   ],
+  [
+    'a query of the index "tenant" while it is being built',
+    invalid('Cannot read from backfilling global secondary index: tenant'),
+    (store) => Array.fromAsync(store.query('orders', { index: 'tenant', pk: 'a' })),
+    { code: 'index-missing', action: 'wait' },
+  ],
 ])('explains why DynamoDB rejects %s', async (_, response, send, failure) => {
   await using endpoint = await startStubEndpoint(() => response);
 
