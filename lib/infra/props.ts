@@ -130,7 +130,8 @@ export interface LanekeeperAttributes {
   readonly bucket: s3.IBucket;
   /**
    * The SQS queue of each job that your code uses, under the job's name. If several jobs have a `sharedQueue`, list
-   * that queue once for each of them.
+   * that queue once for each of them. To list jobs by tenant, or to submit `tenantAction`, also give the queue of the
+   * built-in job `lanekeeper-tenant`.
    */
   readonly queues: Readonly<Record<string, sqs.IQueue>>;
   /**

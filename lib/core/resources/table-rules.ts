@@ -48,7 +48,10 @@ export function listJobIndexes(hasTenants: boolean): readonly IndexDefinition[] 
   return hasTenants ? jobIndexesWithTenants : jobIndexes;
 }
 
-export function findJobsTableProblems(table: TableShape, hasTenants: boolean): readonly TableProblem[] {
+export function findJobsTableProblems(
+  table: TableShape,
+  hasTenants: boolean,
+): readonly TableProblem[] {
   return [
     ...findKeyProblems(table),
     ...findStreamProblems(table),

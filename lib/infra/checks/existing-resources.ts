@@ -6,7 +6,6 @@
  * `Queue.fromQueueArn`. `lanekeeper doctor` checks those after the deployment.
  */
 
-import { deploysTenants } from '../../plan/config/project.ts';
 import {
   Annotations,
   ArnFormat,
@@ -22,6 +21,7 @@ import type { Construct, IConstruct } from 'constructs';
 import { newTopicWarning } from '../../core/advice.ts';
 import { findLostPrefixes } from '../../core/resources/lifecycle-rules.ts';
 import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
+import { deploysTenants } from '../../plan/config/project.ts';
 import type { Plan } from '../../plan/plan.ts';
 import { findAwsManagedAlias } from '../access/keys.ts';
 import type { ExistingQueueProps, LanekeeperProps, SharedProps } from '../props.ts';

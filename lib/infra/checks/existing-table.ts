@@ -16,7 +16,10 @@ interface DescribedTable extends TableShape {
 }
 
 /** Returns the results of the checks. Each rule with `holds: false` fails the synthesis with its `message`. */
-export function listJobsTableRules(jobsTable: IConstruct | undefined, hasTenants: boolean): readonly Rule[] {
+export function listJobsTableRules(
+  jobsTable: IConstruct | undefined,
+  hasTenants: boolean,
+): readonly Rule[] {
   const table = jobsTable && readTableShape(jobsTable);
   if (table === undefined) return [];
   const timeToLiveProblem = findTimeToLiveProblem(table.timeToLiveAttribute);

@@ -5,10 +5,10 @@
  * roles, event source mappings and alarms. Queues, subscriptions and log groups always stay in the main stack.
  */
 
-import { tenantJobName } from '../../core/stored/names.ts';
 import { NestedStack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { sha256 } from '../../core/ids.ts';
+import { tenantJobName } from '../../core/stored/names.ts';
 import type { Plan } from '../../plan/plan.ts';
 
 /**

@@ -3,7 +3,6 @@
  * S3 bucket for the jobs' large inputs and files.
  */
 
-import { listJobIndexes } from '../../core/resources/table-rules.ts';
 import {
   CfnResource,
   Duration,
@@ -18,6 +17,7 @@ import {
 import { Construct } from 'constructs';
 import { readEmulator } from '../../aws/emulators.ts';
 import { fatal } from '../../core/failures/failure.ts';
+import { listJobIndexes } from '../../core/resources/table-rules.ts';
 import { tables } from '../../core/stored/names.ts';
 import { acknowledgeRule } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
@@ -31,7 +31,11 @@ const keysAndTtl = {
   timeToLiveAttribute: 'ttl',
 } as const;
 
-export function createJobsTable(scope: Construct, props: SharedProps, hasTenants: boolean): dynamodb.Table {
+export function createJobsTable(
+  scope: Construct,
+  props: SharedProps,
+  hasTenants: boolean,
+): dynamodb.Table {
   const stream = dynamodb.StreamViewType.NEW_IMAGE;
   const table = new dynamodb.Table(scope, 'Jobs', {
     ...getTableProps(props),

@@ -6,7 +6,6 @@
  * - If stdin has a *task* (JSON that says where the queues and tables are), the process also runs the handlers.
  */
 
-import { addTenantWorker } from '../../plan/config/tenants.ts';
 import { enableCompileCache, registerHooks } from 'node:module';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -14,6 +13,7 @@ import { Worker } from 'node:worker_threads';
 import { decode, encodeAnswer } from '../../aws/dev-client/encoding.ts';
 import { isFailure } from '../../core/failures/failure.ts';
 import { describeConfig } from '../../plan/config/describe-config.ts';
+import { addTenantWorker } from '../../plan/config/tenants.ts';
 import { createTopology } from '../../plan/topology.ts';
 import { type Claim, requireOwnDatabase } from '../../postgres/database.ts';
 import { createJobChecks } from '../operations/jobs/checks.ts';

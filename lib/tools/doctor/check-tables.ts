@@ -36,7 +36,9 @@ async function checkTable(context: DoctorContext, table: Resource): Promise<read
   // The user's own tables may have any keys.
   if (!table.names.some(isBuiltInTable)) return [];
   const hasTenants = Object.hasOwn(context.targets, targets.job(tenantJobName));
-  const problems = table.names.includes(tables.jobs) ? findJobsTableProblems(Table, hasTenants) : findKeyProblems(Table);
+  const problems = table.names.includes(tables.jobs)
+    ? findJobsTableProblems(Table, hasTenants)
+    : findKeyProblems(Table);
   const findings = problems.map((problem) => {
     const [advice, ...repair] = describeFix(problem, Table);
     return { ...createFinding(table, problem.code, `${problem.text}. ${advice}`), repair };

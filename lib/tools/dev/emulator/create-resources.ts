@@ -1,4 +1,3 @@
-import { type ConfigDescription, deploysTenants } from '../../../plan/config/project.ts';
 import {
   CreateTableCommand,
   type CreateTableCommandInput,
@@ -28,6 +27,7 @@ import {
 import { formatKeys, listJobIndexes } from '../../../core/resources/table-rules.ts';
 import { tables } from '../../../core/stored/names.ts';
 import { toSeconds } from '../../../core/time.ts';
+import { type ConfigDescription, deploysTenants } from '../../../plan/config/project.ts';
 import type { PlannedQueue } from '../../../plan/topology.ts';
 import { DiagnosticHttpHandler } from '../../doctor/access-errors.ts';
 import { buildIndexInput } from '../../doctor/check-tables.ts';
@@ -97,7 +97,9 @@ async function createTables(client: DynamoDBClient, plan: ResourcePlan): Promise
     const { name, timeToLiveAttribute, ...keys } = resolveTable(table);
     const TableName = `${plan.prefix}-${name}`;
     const definition =
-      name === tables.jobs ? buildJobsTableInput(TableName, deploysTenants(plan)) : buildTableInput(TableName, keys);
+      name === tables.jobs
+        ? buildJobsTableInput(TableName, deploysTenants(plan))
+        : buildTableInput(TableName, keys);
     await client.send(new CreateTableCommand(definition)).catch((error: unknown) => {
       if (getErrorName(error) !== 'ResourceInUseException') throw error;
       return updateTable(client, definition, plan.endpoint);
@@ -129,15 +131,17 @@ async function updateTable(
   const { TableName, AttributeDefinitions, GlobalSecondaryIndexes = [] } = wanted;
   const { Table = {} } = await client.send(new DescribeTableCommand({ TableName }));
   if (formatKeys(Table) !== formatKeys(wanted))
-  throw fatal(
-    'table-keys-wrong',
-    `the table "${TableName}" has the keys ${formatKeys(Table)}, but the config has ${formatKeys(wanted)}. Delete the table and its rows from the emulator, and then start "lanekeeper dev" again: aws dynamodb delete-table --table-name ${TableName} --region ${await client.config.region()} --endpoint-url ${endpoint}`,
-  );
+    throw fatal(
+      'table-keys-wrong',
+      `the table "${TableName}" has the keys ${formatKeys(Table)}, but the config has ${formatKeys(wanted)}. Delete the table and its rows from the emulator, and then start "lanekeeper dev" again: aws dynamodb delete-table --table-name ${TableName} --region ${await client.config.region()} --endpoint-url ${endpoint}`,
+    );
   const existing = Table.GlobalSecondaryIndexes?.map(({ IndexName }) => IndexName) ?? [];
   for (const Create of GlobalSecondaryIndexes) {
     if (existing.includes(Create.IndexName)) continue;
     const GlobalSecondaryIndexUpdates = [{ Create }];
-    await client.send(new UpdateTableCommand({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates }));
+    await client.send(
+      new UpdateTableCommand({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates }),
+    );
   }
 }
 
@@ -163,7 +167,10 @@ export function buildTableInput(
 }
 
 /** The jobs table also has a stream and indexes. */
-export function buildJobsTableInput(TableName: string, hasTenants = false): CreateTableCommandInput {
+export function buildJobsTableInput(
+  TableName: string,
+  hasTenants = false,
+): CreateTableCommandInput {
   const indexes = listJobIndexes(hasTenants);
   const table = buildTableInput(TableName);
   // Several indexes share a sort key, which must be defined only once.
