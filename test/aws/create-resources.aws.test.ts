@@ -1,4 +1,8 @@
-import { DescribeTimeToLiveCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import {
+  DescribeTableCommand,
+  DescribeTimeToLiveCommand,
+  DynamoDBClient,
+} from '@aws-sdk/client-dynamodb';
 import { describe, expect, it } from 'vitest';
 import { planWakeUpQueue } from '../../lib/plan/topology.ts';
 import { createResources } from '../../lib/tools/dev/emulator/create-resources.ts';
@@ -24,5 +28,21 @@ describe('the resources in an emulator', () => {
     const command = new DescribeTimeToLiveCommand({ TableName: tables['jobs'] });
     const { TimeToLiveDescription } = await new DynamoDBClient({}).send(command);
     expect(TimeToLiveDescription?.AttributeName).toBe('ttl');
+  });
+
+  it('get the index "tenant" only once the config has tenants', async () => {
+    const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
+    const plan = { endpoint, prefix: uniqueName(), tables: [], queues: [], topics: [] };
+    async function listIndexes(tenantSources?: Record<string, string[]>) {
+      const { tables } = await createResources({ ...plan, tenantSources });
+      const command = new DescribeTableCommand({ TableName: tables['jobs'] });
+      const { Table } = await new DynamoDBClient({}).send(command);
+      return Table?.GlobalSecondaryIndexes?.map(({ IndexName }) => IndexName).sort();
+    }
+    const usual = ['due', 'errors', 'group', 'list'];
+
+    expect(await listIndexes()).toEqual(usual);
+    expect(await listIndexes({ sync: ['sync'] })).toEqual([...usual, 'tenant']);
+    expect(await listIndexes({ sync: ['sync'] })).toEqual([...usual, 'tenant']);
   });
 });

@@ -3,6 +3,7 @@ import { onAws } from '../../../lib/aws/index.ts';
 import type { Duration, Job } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/definition/deployed-jobs.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
+import { hasTenants } from '../../../lib/plan/config/tenants.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { stopClock } from './clocks.ts';
 import { context } from './fixtures.ts';
@@ -12,7 +13,7 @@ import { createTestResources } from './resources.ts';
 
 /** Creates the resources of some jobs, which share one queue. No function runs unless the test invokes it. */
 export async function createJobStack(jobs: readonly Job[]) {
-  const resources = await createTestResources();
+  const resources = await createTestResources({ hasTenants: hasTenants(jobs) });
   const [jobMessages, events] = [await createFifoQueue(), await createFifoQueue()];
   const targets = {
     ...resources.settings.targets,
@@ -32,9 +33,9 @@ export async function createJobStack(jobs: readonly Job[]) {
     receiveJobMessages,
     /** Runs the timer's work of one minute, `offset` from now. */
     runTimer: (offset: Duration) => timerHandler(stopClock(backend, offset))({}, context),
-    /** Gives the job messages to a worker until the queue is empty. */
-    async runJobMessages(): Promise<void> {
-      const handler = createHandlerOn(jobs, stopClock(backend));
+    /** Gives the job messages to a worker until the queue is empty. Its clock shows `offset` from now. */
+    async runJobMessages(offset?: Duration): Promise<void> {
+      const handler = createHandlerOn(jobs, stopClock(backend, offset));
       for (let Records = await receiveJobMessages(); Records.length > 0;) {
         const { batchItemFailures } = await handler({ Records }, context);
         if (batchItemFailures.length > 0) throw new Error('the worker has returned a job message');

@@ -23,14 +23,17 @@ export interface TestResources {
 }
 
 /** Creates tables, a bucket and a queue. Their names are unique, so suites don't affect each other. */
-export async function createTestResources(): Promise<TestResources> {
+export async function createTestResources({ hasTenants = false } = {}): Promise<TestResources> {
   const name = uniqueName();
   const dynamo = new DynamoDBClient({});
   const tables: Record<string, string> = {};
   for (const table of ['jobs', 'messages', 'own']) {
     tables[table] = `${name}-${table}`;
-    const buildInput = table === 'jobs' ? buildJobsTableInput : buildTableInput;
-    await dynamo.send(new CreateTableCommand(buildInput(tables[table])));
+    const input =
+      table === 'jobs'
+        ? buildJobsTableInput(tables[table], hasTenants)
+        : buildTableInput(tables[table]);
+    await dynamo.send(new CreateTableCommand(input));
     const waiter = { client: dynamo, minDelay: 1, maxDelay: 2, maxWaitTime: 300 };
     await waitUntilTableExists(waiter, { TableName: tables[table] });
     const TimeToLiveSpecification = { AttributeName: 'ttl', Enabled: true };

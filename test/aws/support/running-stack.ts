@@ -1,4 +1,3 @@
-import { addTenantWorker } from '../../../lib/plan/config/tenants.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { type AwsSettings, onAws } from '../../../lib/aws/index.ts';
@@ -10,6 +9,7 @@ import { needsRelay, relayHandler } from '../../../lib/jobs/outbox/relay.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import type { Config } from '../../../lib/plan/config/config.ts';
 import { describeConfig, findDefinition } from '../../../lib/plan/config/describe-config.ts';
+import { addTenantWorker } from '../../../lib/plan/config/tenants.ts';
 import { readDeployedCatalog } from '../../../lib/plan/deployed-catalog.ts';
 import { createTopology, hasWorker, type PlannedQueue } from '../../../lib/plan/topology.ts';
 import { createHandlerOn } from '../../../lib/queues/create-handler.ts';

@@ -18,6 +18,7 @@ import {
   createApp,
   createLanekeeper,
   defineEmptyConsumer,
+  defineEmptyJob,
   entry,
   synthesizeWorker,
   type TestProps,
@@ -55,6 +56,31 @@ function createQueue(stack: Stack, id: string, props: sqs.QueueProps = {}) {
     ...props,
   });
 }
+
+describe("a jobs table of the user's own, in an app with tenants", () => {
+  const index = {
+    indexName: 'tenant',
+    partitionKey: { name: 'tenantKey', type: STRING },
+    sortKey: { name: 'incarnation', type: STRING },
+  };
+  function synthesize(...more: dynamodb.GlobalSecondaryIndexPropsV2[]) {
+    const stack = new Stack(createApp(), 'Test', { env });
+    const jobsTable = createTable(stack, { globalSecondaryIndexes: [...indexes, ...more] });
+    createLanekeeper(
+      { jobs: [defineEmptyJob('copy', { tenant: () => 'acme' })], jobsTable },
+      stack,
+    );
+    return toTemplate(stack);
+  }
+
+  it('needs the index "tenant", which must project "closure"', () => {
+    expect(() => synthesize()).toThrow(/no index "tenant".* INCLUDE of closure/);
+    expect(() => synthesize({ ...index, projectionType: dynamodb.ProjectionType.KEYS_ONLY })).toThrow(
+      "doesn't project closure",
+    );
+    expect(() => synthesize(index)).not.toThrow();
+  });
+});
 
 describe('a stack that imports everything', () => {
   it('creates none of these resources, and replaces none of their policies', () => {

@@ -7,6 +7,7 @@ import { permissions } from './checks/permissions.ts';
 import { queues } from './checks/queues.ts';
 import { removals } from './checks/removals.ts';
 import { roles } from './checks/roles.ts';
+import { tenants } from './checks/tenants.ts';
 import { transactions } from './checks/transactions.ts';
 import { ofAlarms, ofDeployments, ofLimits, ofMessages, ofRds } from './checks/unchecked.ts';
 
@@ -62,7 +63,7 @@ export const sections: readonly Section[] = [
     title: 'Jobs',
     introduction:
       '`npm run test:aws` runs real jobs on a temporary stack, to check that DynamoDB, SQS and Lambda work together as follows.',
-    items: jobs,
+    items: [...jobs, ...tenants],
   },
   {
     title: 'Metrics and alarms',

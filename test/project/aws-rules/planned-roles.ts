@@ -3,7 +3,6 @@
 // iam-simulate is too slow for that, so this file evaluates the few kinds of statements that a plan has.
 // roles-and-runtime.emulator.test.ts lets iam-simulate judge a sample of the same calls.
 
-import { addTenantWorker } from '../../../lib/plan/config/tenants.ts';
 import { queueNameFromArn } from '../../../lib/batch/sqs-messages.ts';
 import { targets } from '../../../lib/core/stored/names.ts';
 import type { WrapBackend } from '../../../lib/local/compute/sandbox.ts';
@@ -15,6 +14,7 @@ import {
 } from '../../../lib/plan/access/statements.ts';
 import type { Config } from '../../../lib/plan/config/config.ts';
 import { describeDefinitions } from '../../../lib/plan/config/describe-config.ts';
+import { addTenantWorker } from '../../../lib/plan/config/tenants.ts';
 import { createPlan, type PlannedFunction, type PlanSettings } from '../../../lib/plan/plan.ts';
 import type { AccessRequest } from './iam.ts';
 import { recordRequests } from './port-requests.ts';

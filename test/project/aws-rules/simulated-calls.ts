@@ -65,7 +65,7 @@ function listCallers(action: Action | undefined, { resource }: AccessRequest): r
   return actionsOfCallers.includes(action?.kind ?? '') ? ['caller'] : [];
 }
 
-function toKind({ by, action, resource, keys = [] }: SimulatedCall): string {
+export function toKind({ by, action, resource, keys = [] }: SimulatedCall): string {
   const blur = (text: string) => text.replace(/[0-9A-Z]{26}|[0-9a-f]{16,}|\d+/g, '?');
   return [by, action, blur(resource), ...new Set(keys.map(blur).sort())].join(' ');
 }

@@ -1,5 +1,5 @@
 import { resolve, sep } from 'node:path';
-import { build as esbuild } from 'esbuild';
+import { type BuildOptions, build as esbuild } from 'esbuild';
 import { build, type Plugin, type Rolldown } from 'vite';
 import { describe, expect, it } from 'vitest';
 
@@ -69,6 +69,19 @@ const foldersOfCore = [
 
 const exportFifoHandler = "export { fifoHandler } from 'lanekeeper';";
 const exportBackoff = "export { exponentialBackoff } from 'lanekeeper/aws';";
+const exportJobHandler =
+  "export { defineJob } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';";
+
+const asCdkBuilds = {
+  bundle: true,
+  minify: true,
+  keepNames: true,
+  format: 'esm',
+  platform: 'node',
+  conditions: ['lanekeeper-source', 'module'],
+  write: false,
+  metafile: true,
+} satisfies BuildOptions;
 
 describe('the bundle', () => {
   it('of a fifoHandler contains nothing of jobs, tables or the AWS SDK, and no package', async () => {
@@ -100,16 +113,9 @@ describe('the bundle', () => {
     'of a fifoHandler %s is at most %d kB as CDK builds it',
     async (_, kilobytes, code, expected) => {
       const { metafile } = await esbuild({
+        ...asCdkBuilds,
         stdin: { contents: code, resolveDir: process.cwd() },
-        bundle: true,
-        minify: true,
-        keepNames: true,
-        format: 'esm',
-        platform: 'node',
-        conditions: ['lanekeeper-source', 'module'],
         external: ['@aws-sdk/*'],
-        write: false,
-        metafile: true,
       });
       const [output] = Object.values(metafile.outputs);
       const imports = output?.imports.map(({ kind, path }) => `${kind} ${path}`);
@@ -121,6 +127,18 @@ describe('the bundle', () => {
       );
     },
   );
+
+  it('of a job on AWS is at most 305 kB, and has nothing of the built-in job for tenants', async () => {
+    const { metafile } = await esbuild({
+      ...asCdkBuilds,
+      stdin: { contents: exportJobHandler, resolveDir: process.cwd() },
+      external: ['@aws-sdk/*', '@smithy/*'],
+    });
+    const [output] = Object.values(metafile.outputs);
+
+    expect(output?.bytes).toBeLessThanOrEqual(305_000);
+    expect(Object.keys(output?.inputs ?? {}).join()).not.toContain('jobs/tenants/');
+  });
 
   it('of a caller builds although the optional SDK clients are not installed', async () => {
     const building = esbuild({
@@ -167,9 +185,7 @@ describe('the bundle', () => {
   });
 
   it('of a job handler on AWS imports the SDK at run time', async () => {
-    const { folders, packages, imports } = await createBundle(
-      "export { defineJob } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
-    );
+    const { folders, packages, imports } = await createBundle(exportJobHandler);
 
     expect(listLayers(folders)).not.toContain('local');
     expect(packages).toEqual(['canonicalize', 'ulid']);

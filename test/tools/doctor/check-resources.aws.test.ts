@@ -55,6 +55,24 @@ describe('the doctor’s check of tables, the bucket and targets', () => {
     return response.TopicArn ?? '';
   }
 
+  it('reports a jobs table without the index "tenant" if the deployment has tenants', async () => {
+    const { settings } = resources;
+    const targets = {
+      ...settings.targets,
+      'job-lanekeeper-tenant': await createQueue({ FifoQueue: 'true' }),
+    };
+
+    const failures = await checkResources({ ...settings, targets });
+
+    expect(failures.filter(({ code }) => code.startsWith('index-'))).toMatchObject([
+      {
+        code: 'index-missing',
+        message: expect.stringContaining('no index "tenant"'),
+        repair: [expect.stringContaining('"NonKeyAttributes":["closure"]')],
+      },
+    ]);
+  });
+
   it('reports a jobs table without a stream, and says how to fix it', async () => {
     const { name, failures } = await checkJobsTable({
       StreamSpecification: { StreamEnabled: false },

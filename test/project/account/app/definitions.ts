@@ -128,6 +128,20 @@ export const scheduled = defineJob({
   async run() {},
 });
 
+/** The check `add-tenant` deploys this release, in which the job `owned` gets the setting `tenant`. */
+export const tenantRelease = 'tenants';
+
+export const defineOwned = (hasTenant: boolean) =>
+  defineJob({
+    name: 'owned',
+    input: v.string(),
+    ...(hasTenant && { tenant: (tenant: string) => tenant }),
+    sharedQueue: 'family',
+    run: (job) => job.sleep('pause', hours(2)),
+  });
+
+export const owned = defineOwned(release === tenantRelease);
+
 /** An update that only adds to `count` can't create a row, because the row would have no `owner`. */
 export const counts = defineTable({
   name: 'counts',

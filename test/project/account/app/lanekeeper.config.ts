@@ -5,6 +5,7 @@ import {
   fragile,
   listener,
   orders,
+  owned,
   parent,
   scheduled,
   stalled,
@@ -12,7 +13,7 @@ import {
 } from './definitions.ts';
 
 export default defineConfig({
-  jobs: [task, fragile, parent, child, scheduled, counter],
+  jobs: [task, fragile, parent, child, scheduled, counter, owned],
   queues: [orders, stalled],
   consumers: [listener],
 });
