@@ -1,6 +1,6 @@
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { onAws } from '../../../lib/aws/index.ts';
-import type { Duration, Job } from '../../../lib/index.ts';
+import type { Backend, Duration, Job } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/definition/deployed-jobs.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import { hasTenants } from '../../../lib/plan/config/tenants.ts';
@@ -33,9 +33,9 @@ export async function createJobStack(jobs: readonly Job[]) {
     receiveJobMessages,
     /** Runs the timer's work of one minute, `offset` from now. */
     runTimer: (offset: Duration) => timerHandler(stopClock(backend, offset))({}, context),
-    /** Gives the job messages to a worker until the queue is empty. Its clock shows `offset` from now. */
-    async runJobMessages(offset?: Duration): Promise<void> {
-      const handler = createHandlerOn(jobs, stopClock(backend, offset));
+    /** Gives the job messages to a worker until the queue is empty. */
+    async runJobMessages(workerBackend: Backend = stopClock(backend)): Promise<void> {
+      const handler = createHandlerOn(jobs, workerBackend);
       for (let Records = await receiveJobMessages(); Records.length > 0;) {
         const { batchItemFailures } = await handler({ Records }, context);
         if (batchItemFailures.length > 0) throw new Error('the worker has returned a job message');

@@ -87,6 +87,7 @@ describe('the function for schedules', () => {
     expect(new Set(paths)).toEqual(
       new Set([
         `TablesJobs/job#report-${hash}`,
+        `TablesJobs/tenant#${hash}`,
         'TablesJobs/group#report#*',
         'TablesMessages/schedules',
         `ResultsBucket/inputs/report-${hash}/*`,
