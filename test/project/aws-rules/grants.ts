@@ -77,7 +77,7 @@ function removeKeys(statement: Statement, name: string): readonly Statement[] {
 function nameKey(pattern: string): string {
   if (pattern.startsWith('inbox#')) return pattern.includes('Queue') ? 'inbox#QUEUE' : 'inbox#NAME';
   if (pattern === 'job-names') return pattern;
-  const known = /^(job|group|limit|children|history|failures|schedule)\b/.exec(pattern);
+  const known = /^(job|group|limit|children|history|failures|schedule|tenant)\b/.exec(pattern);
   if (known) return `${known[1]}#`;
   return pattern.startsWith('*') ? '*#NAME#' : 'NAME#';
 }

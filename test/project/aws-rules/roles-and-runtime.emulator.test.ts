@@ -100,7 +100,8 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       replays.containers,
     ]);
 
-    const isCertain = (grant: string) => !racingGrants.includes(grant);
+    // Even an app without tenants may read their rows. tenants.slow.test.ts makes the calls that need such grants.
+    const isCertain = (grant: string) => !racingGrants.includes(grant) && !grant.includes('tenant');
     expect(unneeded.filter(isCertain)).toEqual(
       Object.values(keptGrants).flat().filter(isCertain).sort(),
     );
