@@ -75,9 +75,9 @@ describe("a jobs table of the user's own, in an app with tenants", () => {
 
   it('needs the index "tenant", which must project "closure"', () => {
     expect(() => synthesize()).toThrow(/no index "tenant".* INCLUDE of closure/);
-    expect(() => synthesize({ ...index, projectionType: dynamodb.ProjectionType.KEYS_ONLY })).toThrow(
-      "doesn't project closure",
-    );
+    expect(() =>
+      synthesize({ ...index, projectionType: dynamodb.ProjectionType.KEYS_ONLY }),
+    ).toThrow("doesn't project closure");
     expect(() => synthesize(index)).not.toThrow();
   });
 });
