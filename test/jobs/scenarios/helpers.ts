@@ -1,5 +1,5 @@
 import type { Row, StoreWrite } from '../../../lib/core/ports/store.ts';
-import { jobIndexes, tables } from '../../../lib/core/stored/names.ts';
+import { jobIndexesWithTenants, tables } from '../../../lib/core/stored/names.ts';
 import { countRowBytes } from '../../../lib/core/values/dynamodb-json.ts';
 import { assembleParts, type SimulationHooks } from '../../../lib/local/assemble.ts';
 import type { LocalSettings } from '../../../lib/local/local-environment.ts';
@@ -45,7 +45,7 @@ export function startMetered(settings: LocalSettings<never, 'manual'>, hooks?: S
  */
 function countWriteUnits(before: Row = {}, after: Row = {}, isTransaction: boolean): number {
   const bytes = Math.max(1, countRowBytes(before), countRowBytes(after));
-  const indexUnits = jobIndexes.map(({ key, projects }) => {
+  const indexUnits = jobIndexesWithTenants.map(({ key, projects }) => {
     const select = (row: Row, fields: readonly string[]) =>
       row[key.pk] === undefined ? '' : JSON.stringify(fields.map((field) => row[field]));
     const keys = [before, after].map((row) => select(row, [key.pk, key.sk]));
