@@ -167,6 +167,10 @@ const benchmarks = {
     roundsUsage,
   ),
   postgres: choice('the outbox in Postgres', `${node} bench/postgres/main.ts`),
+  tenants: choice('closing and erasing a large tenant', `${node} bench/tenants/main.ts`, {
+    args: '[JOBS…]',
+    details: ["JOBS is the number of the tenant's jobs in one run (default 10000 100000)."],
+  }),
   worker: choice('startWorker beside sqs-consumer', `${node} bench/worker.ts`),
 };
 
