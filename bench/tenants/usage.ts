@@ -82,6 +82,7 @@ function countSends(backend: Backend, usage: Usage): Backend {
 /**
  * Code takes no simulated time, but on AWS the relay's CPU limits it to about 90 jobs a second for each shard of the
  * stream (docs/reference/limits.md). Without that limit, no number of cancellations could hold up the other jobs.
+ * We allow only 90 changes a second, which is cautious, because a job brings the relay about two changes.
  */
 function limitRelay({ relay, clock }: LocalParts, network: { readonly isSlow: boolean }): void {
   const invoke = relay.invoke.bind(relay);
