@@ -9,7 +9,7 @@ import { sleepUntil } from '../../core/ports/clock.ts';
 import type { Row } from '../../core/ports/store.ts';
 import { shards, tables, tenantIndex } from '../../core/stored/names.ts';
 import { formatTenantKey } from '../../core/stored/tenant-keys.ts';
-import { addDuration, milliseconds, multiply, seconds } from '../../core/time.ts';
+import { addDuration, max, milliseconds, multiply, seconds } from '../../core/time.ts';
 import { type BusyTenant, getClosure, type Pass } from '../row/tenant-row.ts';
 import type { ActionRun } from './action-run.ts';
 import { type Visit, visitEntry } from './visit.ts';
@@ -19,10 +19,12 @@ const pageSize = 200;
 const concurrency = 16;
 
 /**
- * We change at most 200 jobs a second. Each cancellation gives the relay an event to publish, and the relay also has to
- * start the jobs of all other tenants.
+ * We change at most 200 jobs a second, and cancel at most 25. Each cancellation gives the relay an event to publish, and
+ * may pass a group or a slot to further jobs, which workers then cancel. The relay handles only about 90 jobs a second
+ * for each shard of the stream, and other tenants' work would have to wait behind its backlog.
  */
 const timePerChange = milliseconds(5);
+const timePerCancellation = milliseconds(40);
 
 /** How often a pass saves its position, which is the most work that a crash makes it repeat. */
 const saveInterval = seconds(10);
@@ -71,7 +73,12 @@ async function visitPage(run: ActionRun, row: BusyTenant, pass: Pass): Promise<P
     visits.push(await visitEntry(run, row, entry));
   });
   const count = (fact: keyof Visit) => visits.filter((visit) => visit[fact]).length;
-  await sleepUntil(clock, addDuration(startedAt, multiply(timePerChange, count('wasChanged'))));
+  const cancellations = visits.filter(({ wasActive, wasChanged }) => wasActive && wasChanged);
+  const shortestTime = max(
+    multiply(timePerChange, count('wasChanged')),
+    multiply(timePerCancellation, cancellations.length),
+  );
+  await sleepUntil(clock, addDuration(startedAt, shortestTime));
   const last = entries[pageSize - 1];
   return {
     startedAt: pass.startedAt,
