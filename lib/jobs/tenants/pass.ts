@@ -73,10 +73,9 @@ async function visitPage(run: ActionRun, row: BusyTenant, pass: Pass): Promise<P
     visits.push(await visitEntry(run, row, entry));
   });
   const count = (fact: keyof Visit) => visits.filter((visit) => visit[fact]).length;
-  const cancellations = visits.filter(({ wasActive, wasChanged }) => wasActive && wasChanged);
   const shortestTime = max(
     multiply(timePerChange, count('wasChanged')),
-    multiply(timePerCancellation, cancellations.length),
+    multiply(timePerCancellation, count('wasCancellation')),
   );
   await sleepUntil(clock, addDuration(startedAt, shortestTime));
   const last = entries[pageSize - 1];

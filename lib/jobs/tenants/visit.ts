@@ -21,9 +21,16 @@ import { newOrphans } from '../transitions.ts';
 import type { ActionRun } from './action-run.ts';
 
 /** What a pass has learned about one job. */
-export type Visit = Readonly<
-  Partial<Record<'isFound' | 'wasActive' | 'isCancelled' | 'wasChanged', boolean>>
->;
+export interface Visit {
+  readonly isFound?: boolean;
+  /** Whether the job was unfinished, or blocked its group. */
+  readonly wasActive?: boolean;
+  /** Whether closing the tenant has cancelled the job, in this visit or earlier. */
+  readonly isCancelled?: boolean;
+  /** Whether this visit has written to the job, and whether that write was a cancellation. */
+  readonly wasChanged?: boolean;
+  readonly wasCancellation?: boolean;
+}
 
 export async function visitEntry(run: ActionRun, row: BusyTenant, entry: Row): Promise<Visit> {
   // The hourly passes of an erasure only count the marked jobs, so they don't need their rows.
@@ -48,6 +55,7 @@ function decideVisit(run: ActionRun, job: JobRow, row: BusyTenant, now: Instant)
     wasActive: isActive(job),
     isCancelled: status === 'cancelled' && closure !== undefined && changedAt >= row.closedAt,
     wasChanged: transition !== undefined,
+    wasCancellation: transition !== undefined && (isActive(job) || status !== job.status),
   };
   return transition ? { result, transition } : { result };
 }

@@ -78,8 +78,8 @@ describe('closing a tenant', () => {
     expect(await local.jobs.getTenant('acme')).toEqual({ status: 'closed', cancelled: 15 });
   });
 
-  it('continues a pass over many attempts', async () => {
-    await using local = await startLocal({ jobs: [sync], timeout: seconds(8) });
+  it('continues a pass in a later attempt', async () => {
+    await using local = await startLocal({ jobs: [sync] });
     const startAt = new Date(local.clock.now() + days(9));
     const list = Array.from({ length: 1_800 }, (_, n) => ({ ...request('acme', `${n}`), startAt }));
     await local.jobs.submitMany(sync, list);
