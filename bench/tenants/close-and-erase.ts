@@ -6,7 +6,7 @@ import { tenantRowKey } from '../../lib/core/stored/tenant-keys.ts';
 import { largeTenant, Shop } from './shop.ts';
 import { countRequests, subtract, type Usage } from './usage.ts';
 
-export interface Phase {
+interface Phase {
   /** How long the tenant took to reach the action's status. */
   readonly seconds: number;
   readonly usage: Usage;

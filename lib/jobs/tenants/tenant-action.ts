@@ -6,7 +6,7 @@ import type { Issue, Schema } from '../../core/values/schema.ts';
 import { declareJob, type JobDeclaration } from '../declare-job.ts';
 import { checkTenant } from '../definition/tenant-settings.ts';
 
-export const tenantActions = ['close', 'erase', 'reopen'] as const;
+const tenantActions = ['close', 'erase', 'reopen'] as const;
 
 /** The input of {@link tenantAction}. */
 export type TenantActionInput = {

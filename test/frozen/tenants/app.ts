@@ -7,7 +7,7 @@ import { createPostgres, fromPglite } from 'lanekeeper/postgres';
 import * as z from 'zod';
 
 /** Has no setting `tenant`, and inherits its parent's tenant. */
-export const page = defineJob({
+const page = defineJob({
   name: 'page',
   input: z.null(),
   async run(job) {
