@@ -48,6 +48,8 @@ type EffectDetails =
       readonly results: readonly SendResult[];
     }
   | { readonly kind: 'change-visibility'; readonly results: readonly string[] }
+  /** A job's `run` function is called. A worker that has claimed a closed tenant's job never gets this far. */
+  | (Pick<JobCall, 'attempt'> & { readonly kind: 'code-started' })
   | (JobCall & { readonly kind: 'step-started'; readonly idempotencyKey: string })
   /** A step or a wait has returned to the job's code. Our own tests check that a repeat returns the same `json`. */
   | (JobCall & {
@@ -145,7 +147,7 @@ function recordObjects(bucket: Bucket, report: ReportEffect): Bucket {
   };
 }
 
-/** Wraps the `job` argument of a `run` function, so that steps and waits are reported to the listener, if any. */
+/** Reports the call of a `run` function to the listener, if any, and wraps its `job` argument to report steps and waits. */
 export function recordSteps(
   attempt: Attempt<unknown>,
   clock: Clock,
@@ -154,6 +156,7 @@ export function recordSteps(
   if (listener === undefined) return attempt;
   const report: ReportEffect = (details) =>
     listener({ time: clock.now(), actor: 'your code', ...details });
+  report({ kind: 'code-started', attempt });
 
   /** Reports when a step or a wait returns. If it throws instead, the job's code gets the error from `result`. */
   function watch<T>(call: 'step' | 'wait', name: string, result: Promise<T>): Promise<T> {

@@ -3,6 +3,7 @@
 import { evaluateCondition } from '../../core/ports/evaluate-condition.ts';
 import type { Row, StoreCondition, StoreWrite } from '../../core/ports/store.ts';
 import { isJobRow } from '../../core/stored/job-keys.ts';
+import { tenantPartition } from '../../core/stored/tenant-keys.ts';
 import { type JobRow, parseJobRow } from '../../jobs/row/job-row.ts';
 
 /** Returns `undefined` for any row that is not a job. */
@@ -12,7 +13,11 @@ export function toRecordedJob(row: Row | undefined): JobRow | undefined {
 
 /** Whether a row, or the key of a row, is the one that names the newest job of a debounce key. */
 export const isDebounceRow = ({ pk, sk }: Row): boolean =>
-  sk === 'debounce' && String(pk).startsWith('job#');
+  /^debounce($|#)/.test(String(sk)) && String(pk).startsWith('job#');
+
+/** Whether a row, or the key of a row, is the one that holds the status of a tenant that is not open. */
+export const isTenantRow = ({ pk, sk }: Row): boolean =>
+  sk === 'tenant' && String(pk).startsWith(tenantPartition(''));
 
 export const isProgressWrite = (write: StoreWrite): boolean =>
   write.kind === 'update' && 'progress' in (write.set ?? {});

@@ -24,6 +24,7 @@ import {
   isDebounceRow,
   isProgressWrite,
   isRenewalWrite,
+  isTenantRow,
   toRecordedJob,
 } from './recorded-writes.ts';
 
@@ -118,6 +119,8 @@ function describeEffect(effect: Effect): Description {
     }
     case 'change-visibility':
       return { text: `changes the visibility of messages: ${effect.results.join(', ')}` };
+    case 'code-started':
+      return { text: `runs the code of ${effect.attempt.id}`, isDetail: true };
     case 'step-started':
       return {
         text: `runs step ${effect.name} of ${effect.attempt.id}, generation ${effect.attempt.generation}`,
@@ -147,7 +150,7 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
   const others = commit.writes.length === 1 ? '' : ` with ${commit.writes.length - 1} more`;
   return {
     target: job === undefined ? `table ${write.table}` : `job ${job.name} ${job.key}`,
-    text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}${formatDebounceChanges(commit, index)}`,
+    text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}${formatDebounceChanges(commit, index)}${formatTenantChange(commit)}`,
     // These writes are bookkeeping. `mark-reconciled` records that a job has nothing left to send, and a counter row
     // hands out positions in a group, or start times under a rate limit.
     isDetail: point === 'mark-reconciled' || String(write.key['sk']).startsWith(counterKey),
@@ -164,6 +167,13 @@ const verbs: Readonly<Record<string, string>> = {
   'mark-reconciled': 'records that nothing is left to send',
 };
 
+/** The text for a write that sets one of these fields of a job's row. The first match counts. */
+const verbsByField: Readonly<Record<string, string>> = {
+  supersededBy: 'supersedes',
+  debounce: 'keeps it as the newest of its debounce key',
+  closure: 'marks it, because its tenant is not open',
+};
+
 function formatWrite(write: StoreWrite): string {
   if (isRenewalWrite(write)) return 'renews its lease';
   const updatedFields = write.kind === 'update' ? Object.keys(write.set ?? {}) : [];
@@ -172,8 +182,8 @@ function formatWrite(write: StoreWrite): string {
   if (records.length > 0) return `saves ${records.join(', ').replaceAll('#', ' ')}`;
   if (isProgressWrite(write)) return 'reports progress';
   if (isDebounceRow(write.key)) return formatDebounceWrite(write, updatedFields);
-  if (updatedFields.includes('supersededBy')) return 'supersedes';
-  if (updatedFields.includes('debounce')) return 'keeps it as the newest of its debounce key';
+  const verb = Object.entries(verbsByField).find(([field]) => updatedFields.includes(field));
+  if (verb !== undefined) return verb[1];
   // Adding an `s` turns the kind of write into a verb, such as `puts` or `deletes`.
   if (!isJobRow(write.key)) return `${write.kind}s ${listKeyValues(write.key)[0]}`;
   return write.kind === 'put' ? 'submits' : `${write.kind}s`;
@@ -205,6 +215,13 @@ function formatDebounceChanges({ oldRows, newRows }: EffectOf<'commit'>, index: 
     return hasReceivedTurn ? `, and passes its turn on to ${job.key}` : '';
   });
   return changes.join('');
+}
+
+/** Names the new status of a tenant, which an action saves in one transaction with its own row. */
+function formatTenantChange({ writes, oldRows, newRows }: EffectOf<'commit'>): string {
+  const index = writes.findIndex(({ key }) => isTenantRow(key));
+  const [before, after] = [oldRows, newRows].map((rows) => rows[index]?.['status'] ?? 'open');
+  return before === after ? '' : `, and the tenant is now ${after}`;
 }
 
 function formatRow(row: Row | undefined): string {
