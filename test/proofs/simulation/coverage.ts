@@ -1,8 +1,10 @@
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { debounceCases } from './checkers/check-debounce.ts';
+import { tenantCases } from './checkers/check-tenants.ts';
 import { coveredByTests } from './covered-by-tests.ts';
 import { listSourceCounters } from './instrument.ts';
 import type { ScenarioName } from './scenarios.ts';
+import { scenarioCases } from './tenants/inspector.ts';
 
 /** How often each case occurred, by names such as `fault crash` or `guard version`. */
 export type Counts = Readonly<Record<string, number>>;
@@ -10,8 +12,8 @@ export type Counts = Readonly<Record<string, number>>;
 /** Shorter runs may miss a rare case by chance, so their coverage is not checked. */
 export const minSeedsForCoverage = 2_000;
 
-/** The scenario `debounce` has fewer cases to reach. */
-export const minSeedsByScenario = { mixed: minSeedsForCoverage, debounce: 1_000 };
+/** The scenarios `debounce` and `tenants` have fewer cases to reach. */
+export const minSeedsByScenario = { mixed: minSeedsForCoverage, debounce: 1_000, tenants: 500 };
 
 const responses = [
   'commit committed',
@@ -37,12 +39,20 @@ export function listCases(): readonly string[] {
 const isDebounceCase = (name: string): boolean =>
   /^(result jobs\/debounce\/|guard (newest-job|not-overtaken)$)/.test(name);
 
+const isTenantCase = (name: string): boolean =>
+  /^(result jobs\/tenants\/|result jobs\/handler\/run-job cancelled$|guard bookmark-behind$)/.test(
+    name,
+  );
+
 /** Lists the cases that a scenario is meant to reach. */
 function listCasesOf(scenario: ScenarioName): readonly string[] {
-  if (scenario === 'mixed') return listCases().filter((name) => !isDebounceCase(name));
+  if (scenario === 'mixed')
+    return listCases().filter((name) => !isDebounceCase(name) && !isTenantCase(name));
+  const isOwnCase = scenario === 'debounce' ? isDebounceCase : isTenantCase;
+  const counted = scenario === 'debounce' ? debounceCases : [...tenantCases, ...scenarioCases];
   return [
-    ...listCases().filter((name) => isDebounceCase(name) || name.startsWith('fault ')),
-    ...debounceCases.map((name) => `debounce ${name}`),
+    ...listCases().filter((name) => isOwnCase(name) || name.startsWith('fault ')),
+    ...counted.map((name) => `${scenario} ${name}`),
   ];
 }
 
@@ -83,6 +93,7 @@ const headings = {
   guard: 'Guards that refused a write',
   telemetry: 'Telemetry events',
   debounce: 'Debouncing',
+  tenants: 'Tenants',
 };
 
 const lineWidth = 110;

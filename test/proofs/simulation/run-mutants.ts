@@ -9,6 +9,7 @@ import { mutants } from './mutants.ts';
 import { type SeedReport, startWorker } from './run-seeds.ts';
 import { findTurn } from './scenario/workloads.ts';
 import { type ScenarioName, scenarios } from './scenarios.ts';
+import { tenantMutants } from './tenants/mutants.ts';
 
 const lastSeed = 20_000;
 const maxSeedsPerMutant = 500;
@@ -34,7 +35,7 @@ console.log(`\n${caught} of ${names.length} mutants were caught`);
 process.exitCode = caught === names.length ? 0 : 1;
 
 async function findCatches(mutant: string): Promise<readonly SeedReport[]> {
-  const scenario = mutant in debounceMutants ? 'debounce' : 'mixed';
+  const scenario = chooseScenario(mutant);
   const worker = startWorker({ scenario, seeds: selectSeeds(mutant), once: true, mutant });
   const catches: SeedReport[] = [];
   for await (const [report] of on(worker, 'message', { close: ['exit'] })) {
@@ -44,6 +45,11 @@ async function findCatches(mutant: string): Promise<readonly SeedReport[]> {
   await worker.terminate();
   for (const { seed } of catches) await checkWithoutMutant(scenario, seed);
   return catches;
+}
+
+function chooseScenario(mutant: string): ScenarioName {
+  if (mutant in tenantMutants) return 'tenants';
+  return mutant in debounceMutants ? 'debounce' : 'mixed';
 }
 
 /** Selects the seeds of the workloads that name a mutant, or of all workloads if none does. */

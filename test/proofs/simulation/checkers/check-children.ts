@@ -1,4 +1,4 @@
-import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { findRecord, listRecords } from '../../../../lib/jobs/row/records.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { type Checker, findWrittenJobs, type JobChange, readJob } from './checker.ts';
@@ -49,8 +49,11 @@ export function createChildrenChecker(): Checker {
 
 /** Checks that a child is erased, or expires, only once its parent can never run again. */
 export function createErasedChildChecker(parts: LocalParts): Checker {
-  const hasEndedForGood = ({ status, parent, erasedAt }: JobRow) =>
-    erasedAt !== undefined || status === 'succeeded' || (status === 'cancelled' && !parent);
+  const hasEndedForGood = (job: JobRow) =>
+    job.erasedAt !== undefined ||
+    job.status === 'succeeded' ||
+    (job.status === 'cancelled' && !job.parent) ||
+    (job.closure === 'erase' && hasEnded(job));
   return {
     checkJobChange({ before, after: child }) {
       if (!child.parent || child.erasedAt === before.erasedAt) return undefined;

@@ -68,20 +68,24 @@ export function createDebounceChecker(
   countAny: (name: string) => void,
 ): Checker {
   const count: Count = (name) => countAny(`debounce ${name}`);
-  /** By the partition key of the debounce row. */
-  const histories = new Map<unknown, KeyHistory>();
+  /** By the partition key of the debounce row and by the tenant, because no tenant's job may affect another's. */
+  const histories = new Map<string, KeyHistory>();
+  /** By the partition key of the debounce row and by a job key, which is how that row names its job. */
+  const historiesByJob = new Map<string, KeyHistory>();
 
-  function findHistory({ name, debounce }: JobRow): KeyHistory | undefined {
+  function findHistory({ name, key, debounce, tenant }: JobRow): KeyHistory | undefined {
     if (debounce === undefined) return undefined;
     const { pk } = debounceRowKey(name, debounce.hash);
-    if (!histories.has(pk)) histories.set(pk, new KeyHistory(count));
-    return histories.get(pk);
+    const history = histories.get(`${pk} ${tenant}`) ?? new KeyHistory(count);
+    histories.set(`${pk} ${tenant}`, history);
+    historiesByJob.set(`${pk} ${key}`, history);
+    return history;
   }
 
   function checkWrite(before: Row | undefined, after: Row | undefined): string | undefined {
     if (before !== undefined)
       return isDebounceRow(before)
-        ? histories.get(before['pk'])?.checkRowChange(before, after)
+        ? historiesByJob.get(`${before['pk']} ${before['key']}`)?.checkRowChange(before, after)
         : undefined;
     const job = toRecordedJob(after);
     return job && findHistory(job)?.add(job);

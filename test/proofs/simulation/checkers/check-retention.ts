@@ -1,5 +1,6 @@
 import { durations } from '../../../../lib/core/resources/timeouts-and-sizes.ts';
 import { getIncarnationPrefix } from '../../../../lib/core/stored/s3-keys.ts';
+import { days } from '../../../../lib/core/time.ts';
 import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
@@ -13,8 +14,11 @@ export function createExpiryChecker({ settings, clock }: LocalParts): Checker {
   const definitions = (settings.jobs ?? []).map(getDefinition);
 
   function checkTime(job: JobRow, time: number): string | undefined {
-    if (hasFailedUnexpectedly(job)) return `job ${job.id} expires although it awaits an operator`;
-    const retention = definitions.find(({ name }) => name === job.name)?.retention ?? Infinity;
+    const isOfErasedTenant = job.closure === 'erase';
+    if (hasFailedUnexpectedly(job) && !isOfErasedTenant)
+      return `job ${job.id} expires although it awaits an operator`;
+    const own = definitions.find(({ name }) => name === job.name)?.retention ?? Infinity;
+    const retention = isOfErasedTenant ? days(1) : own;
     if (hasEnded(job) && job.changedAt + retention <= time) return undefined;
     return `job ${job.id} expires before its retention is over`;
   }

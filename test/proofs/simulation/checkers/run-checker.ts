@@ -17,6 +17,7 @@ import { createDeletionChecker, createExpiryChecker } from './check-retention.ts
 import { rowChecker } from './check-rows.ts';
 import * as semaphores from './check-semaphores.ts';
 import { createStepChecker } from './check-steps.ts';
+import { createTenantCheckers } from './check-tenants.ts';
 import { createScheduleChecker, createWakeUpChecker } from './check-timer.ts';
 import type { Checker, JobChange } from './checker.ts';
 
@@ -25,6 +26,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
   const checkers: readonly Checker[] = [
     rowChecker,
     createDebounceChecker(parts, count),
+    ...createTenantCheckers(parts, count),
     jobs.createOwnerChecker(parts),
     jobs.createWinnerChecker(parts),
     createResultChecker(parts),
