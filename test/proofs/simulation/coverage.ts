@@ -40,9 +40,8 @@ const isDebounceCase = (name: string): boolean =>
   /^(result jobs\/debounce\/|guard (newest-job|not-overtaken)$)/.test(name);
 
 const isTenantCase = (name: string): boolean =>
-  /^(result jobs\/tenants\/|result jobs\/handler\/run-job cancelled$|guard bookmark-behind$)/.test(
-    name,
-  );
+  /^result jobs\/(tenants\/|client\/cancel-group |handler\/run-job cancelled$)/.test(name) ||
+  name === 'guard bookmark-behind';
 
 /** Lists the cases that a scenario is meant to reach. */
 function listCasesOf(scenario: ScenarioName): readonly string[] {
