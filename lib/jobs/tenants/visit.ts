@@ -9,7 +9,12 @@ import { parseJobId } from '../../core/stored/job-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import { listNeededKeys } from '../candidates.ts';
 import { decideCancel } from '../client/decide-cancel.ts';
-import { findDueAfterReconcile, hasLeftovers, hasUnreconciledChange } from '../engine/due.ts';
+import {
+  findDueAfterChange,
+  findDueAfterReconcile,
+  hasLeftovers,
+  hasUnreconciledChange,
+} from '../engine/due.ts';
 import { type Decision, updateJob } from '../engine/engine.ts';
 import { buildUpdate, type Transition } from '../engine/job-writes.ts';
 import { unchangedConditions } from '../fencing.ts';
@@ -104,9 +109,10 @@ const hasPendingWork = (job: JobRow): boolean => hasUnreconciledChange(job) || h
 function buildMark(job: JobRow, changes: ChangedFields, now: Instant): Transition {
   const fields = { ...changes, closure: 'erase' } as const;
   const marked = { ...job, ...fields, version: job.version + 1 } as JobRow;
-  // A job with pending work keeps its due time. Whoever does that work then makes the job due for its deletion.
+  // A job with pending work goes to the relay again, which then makes it due for its deletion. We can't just keep its
+  // due time, because the relay may have done that work since we read the job, and removed the time without a new version.
   const due = hasPendingWork(job)
-    ? {}
+    ? { ...findDueAfterChange(marked, now), ttl: undefined }
     : findDueAfterReconcile(marked, { now, retention: undefined });
   const update = buildUpdate(job, { ...fields, ...due }, unchangedConditions(job));
   return { job: marked, writes: [{ ...update, add: { version: 1 } }] };
