@@ -30,9 +30,12 @@ export const tenantRules: RowRules = {
     before.tenant === undefined ||
     (after.tenant === before.tenant && after.tenantKey === before.tenantKey),
 
-  'a job that has ended and is marked for erasure stays so, and stays due': ({ before, after }) =>
+  'a job that has ended and is marked for erasure stays so': ({ before, after }) =>
     !(hasEnded(before) && before.closure === 'erase') ||
-    (hasEnded(after) && after.closure === 'erase' && after.dueKey !== undefined),
+    (hasEnded(after) && after.closure === 'erase'),
+
+  'a job that is marked for erasure is due until it is deleted': ({ after }) =>
+    after.closure !== 'erase' || after.dueKey !== undefined,
 };
 
 /** Whether an erasure marks a job that has ended, which raises the version without a visible change. */

@@ -27,6 +27,11 @@ export const tenantMutants: Mutants = {
   // The relay can overwrite the due time of a job that an erasure has just marked.
   'mark-keeps-version': [{ file: pass, find: ', add: { version: 1 }', replace: '' }],
 
+  // A mark relies on the due time that it has read, although the relay may have removed that time since.
+  'mark-keeps-due-time': [
+    { file: pass, find: '{ ...findDueAfterChange(marked, now), ttl: undefined }', replace: '{}' },
+  ],
+
   // An erasure leaves the errors of the tenant's jobs.
   'erasure-keeps-history': [
     { file: retention, find: "job.closure === 'erase' && job.generation > 0", replace: 'false' },

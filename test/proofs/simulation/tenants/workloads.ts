@@ -57,15 +57,34 @@ export function generateWorkload(random: Random, seed: number) {
   const pick = new Picker(random);
   const source = new Source(pick);
   const settings: Action[] = seed % 5 === 4 ? [{ kind: 'use-containers', wait: zero }] : [];
-  const work = source.startWork();
+  const withdraws = seed % 7 === 2;
+  const work = [...(withdraws ? source.withdrawOrders() : []), ...source.startWork()];
   const closingAt = work.map(({ wait }) => wait).reduce((a, b) => add(a, b), zero);
   return {
     actions: [...settings, ...work, ...(stories[seed % stories.length]?.(source) ?? [])],
-    faults: [...pickFaults(pick, closingAt), ...pickFaults(pick, closingAt)],
+    faults: [
+      ...pickFaults(pick, closingAt),
+      ...pickFaults(pick, closingAt),
+      ...(withdraws ? slowCancellations : []),
+      ...(seed % 10 === 9 ? [deployment] : []),
+    ],
     // Closing must find some jobs running, but a job that timed out all the time would hide the rest of its story.
     jobDelay: { probability: pick.oneOf([0, 0.5, 1]), maxMs: pick.oneOf([300, 5_000, 40_000]) },
   };
 }
+
+/** These give a group time to move on between the cancellations of `withdrawOrders`. */
+const slowCancellations: readonly PlannedFault[] = Array(4).fill({
+  kind: 'slow',
+  point: 'complete',
+  start: seconds(59),
+  delay: seconds(2),
+});
+
+const deployment: PlannedFault = {
+  kind: 'shutdown',
+  target: { functionName: `job-${tenantJobName}`, at: 'commit', when: 'after', nth: 2 },
+};
 
 class Source {
   readonly #pick: Picker;
@@ -74,6 +93,15 @@ class Source {
 
   constructor(pick: Picker) {
     this.#pick = pick;
+  }
+
+  /** Cancels a group that its first job has blocked for about a minute. */
+  withdrawOrders(): readonly Action[] {
+    const group = { tenant: this.#pickTenant(), number: 9, wait: minutes(1) };
+    return [
+      this.#submit({ ...group, job: 'order', behaviour: 'fail', count: 4 }),
+      { kind: 'cancel-group', ...group },
+    ];
   }
 
   /** Every run has a blocked group, and a debounce key that two tenants share. */
