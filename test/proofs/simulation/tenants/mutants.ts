@@ -1,6 +1,6 @@
 import type { Mutants } from '../mutants.ts';
 
-const pass = 'lib/jobs/tenants/pass.ts';
+const visit = 'lib/jobs/tenants/visit.ts';
 const worker = 'lib/jobs/tenants/tenant-worker.ts';
 const retention = 'lib/jobs/maintenance/retention.ts';
 
@@ -25,11 +25,11 @@ export const tenantMutants: Mutants = {
   ],
 
   // The relay can overwrite the due time of a job that an erasure has just marked.
-  'mark-keeps-version': [{ file: pass, find: ', add: { version: 1 }', replace: '' }],
+  'mark-keeps-version': [{ file: visit, find: ', add: { version: 1 }', replace: '' }],
 
   // A mark relies on the due time that it has read, although the relay may have removed that time since.
   'mark-keeps-due-time': [
-    { file: pass, find: '{ ...findDueAfterChange(marked, now), ttl: undefined }', replace: '{}' },
+    { file: visit, find: '{ ...findDueAfterChange(marked, now), ttl: undefined }', replace: '{}' },
   ],
 
   // An erasure leaves the errors of the tenant's jobs.

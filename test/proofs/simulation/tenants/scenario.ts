@@ -13,6 +13,7 @@ import type {
   SimulatedEnvironment,
 } from '../../../../lib/local/simulation/plan.ts';
 import { allFaults } from '../../../../lib/local/simulation/simulate.ts';
+import { enforceRoles, planRoles } from '../../../project/aws-rules/planned-roles.ts';
 import { formatAction, PendingActions } from '../scenario/pending-actions.ts';
 import { groupReason, inspectTenants } from './inspector.ts';
 import { jobs, tenants, toGroupKey } from './jobs.ts';
@@ -29,6 +30,7 @@ export const tenantScenario: Scenario<Action> = {
   formatAction,
   start: (local) => new TenantRun(local),
   inspect: inspectTenants,
+  watchCalls: (config, fail) => enforceRoles(planRoles(config), fail),
 };
 
 /** An erasure gives up after three days. */
