@@ -44,6 +44,11 @@ export function isMark({ before, after }: RowTransition): boolean {
   return staysEnded && before.closure !== 'erase' && after.closure === 'erase';
 }
 
+/** Whether a parent has started this job for an erased tenant. It only tells the parent that it was cancelled. */
+export function isEmptyChild({ closure, parent, tenant, input, inputKey }: JobRow): boolean {
+  return closure === 'erase' && parent !== undefined && (tenant ?? input ?? inputKey) === undefined;
+}
+
 /** The cases that these checkers count. A long run of the scenario `tenants` must reach each of them. */
 export const tenantCases = [
   'closed',
@@ -176,7 +181,8 @@ function createIsolationChecker(parts: LocalParts, count: Count): Checker {
     count('created-as-cancelled');
     // The parent may have read the tenant's row just before the tenant was reopened.
     affectedIncarnations.add(job.incarnation);
-    if (job.status === 'cancelled' && everClosed.has(job.tenant)) return undefined;
+    const wasClosed = isEmptyChild(job) ? everClosed.size > 0 : everClosed.has(job.tenant);
+    if (job.status === 'cancelled' && wasClosed) return undefined;
     return `job ${job.id} was created as ${job.status} with the closure "${job.closure}"`;
   }
 
@@ -284,8 +290,9 @@ function createInheritanceChecker(parts: LocalParts, count: Count): Checker {
     .map(getDefinition)
     .flatMap(({ name, tenant }) => (tenant || name === tenantJobName ? [] : name));
 
-  function checkNewJob({ id, name, parent, tenant }: JobRow): string | undefined {
-    if (!inheritingNames.includes(name)) return undefined;
+  function checkNewJob(job: JobRow): string | undefined {
+    const { id, name, parent, tenant } = job;
+    if (!inheritingNames.includes(name) || isEmptyChild(job)) return undefined;
     const expected = parent && readJob(parts, parent.id)?.tenant;
     if (expected !== undefined) count('tenant-inherited');
     return tenant === expected ? undefined : `job ${id} has the tenant ${tenant}, not ${expected}`;

@@ -6,7 +6,7 @@ import { getStatus, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { Inspector } from '../../../../lib/local/simulation/plan.ts';
 import { readLocalJobs } from '../../../../lib/local/start-local.ts';
-import { findStatusChange, hadIndexLag } from '../checkers/check-tenants.ts';
+import { findStatusChange, hadIndexLag, isEmptyChild } from '../checkers/check-tenants.ts';
 import { type Checker, findWrittenJobs, readJob } from '../checkers/checker.ts';
 import { createRunChecker } from '../checkers/run-checker.ts';
 import { bystander } from './jobs.ts';
@@ -101,8 +101,8 @@ function createBystanderChecker(parts: LocalParts, count: Count): Checker {
 
   return {
     checkEffect(effect): undefined {
-      for (const { id, tenant = bystander } of findWrittenJobs(effect))
-        if (tenant === bystander) ids.add(id);
+      for (const job of findWrittenJobs(effect))
+        if ((job.tenant ?? bystander) === bystander && !isEmptyChild(job)) ids.add(job.id);
     },
     checkEnd: () => [...ids].map(checkJob).find(Boolean),
   };

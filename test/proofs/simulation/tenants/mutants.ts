@@ -68,7 +68,7 @@ export const tenantMutants: Mutants = {
   // A child doesn't inherit its parent's tenant.
   'child-without-tenant': [
     {
-      file: 'lib/jobs/children/start-children.ts',
+      file: 'lib/jobs/children/child-drafts.ts',
       find: 'each.tenant ?? inherited',
       replace: 'each.tenant',
     },
