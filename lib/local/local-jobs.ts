@@ -1,6 +1,7 @@
 import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { Clock } from '../core/ports/clock.ts';
+import { tenantJobName } from '../core/stored/names.ts';
 import { createJobs } from '../jobs/client/client.ts';
 import type { JobClient } from '../jobs/definition/client-api.ts';
 import { getDefinition } from '../jobs/definition/job-definition.ts';
@@ -32,7 +33,11 @@ export function createLocalJobs(parts: LocalParts, driver: TimeDriver | undefine
 /** @throws Failure `job-unknown` */
 export function requireStarted({ topology }: LocalParts, name: string): void {
   if (Object.hasOwn(topology.deployedJobs, name)) return;
-  throw fatal('job-unknown', `job "${name}" was not started. Add it to the jobs of startLocal`);
+  const advice =
+    name === tenantJobName
+      ? 'Give one of your jobs the setting "tenant"'
+      : 'Add it to the jobs of startLocal';
+  throw fatal('job-unknown', `job "${name}" was not started. ${advice}`);
 }
 
 /**

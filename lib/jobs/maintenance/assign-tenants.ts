@@ -103,13 +103,15 @@ export class TenantAssignment {
     this.#tenants.add(tenant);
   }
 
-  /** Returns what an operator has to resolve. A tenant may have been erased before these jobs had the setting. */
+  /** Returns what an operator has to resolve. A tenant may have been closed or erased before its jobs had a tenant. */
   async listProblems(): Promise<readonly string[]> {
     const problems = [...this.#problems];
     await forEachConcurrently(this.#tenants, concurrency, async (tenant) => {
-      if ((await readTenantRow(this.#engine.store, tenant))?.status !== 'erased') return;
+      const { status } = (await readTenantRow(this.#engine.store, tenant)) ?? {};
+      if (status !== 'closed' && status !== 'erased') return;
+      const action = status === 'closed' ? 'close' : 'erase';
       problems.push(
-        `tenant ${JSON.stringify(tenant)} has been erased, but still has jobs that didn't have the setting "tenant" then. Once they have their tenant, erase it again with "lanekeeper tenants erase"`,
+        `tenant ${JSON.stringify(tenant)} has been ${status}, but that missed the jobs that had no tenant then. Once they have their tenant, ${action} it again with "lanekeeper tenants ${action}"`,
       );
     });
     return problems;

@@ -73,12 +73,14 @@ async function runAction(job: ActionJob, sources: TenantSources): Promise<Answer
   // lost some of its jobs would run the others.
   const isHalfway = stored?.status === 'closing' || stored?.status === 'erasing';
   let row = stored;
-  if (isHalfway || (stored === undefined && action === 'close')) {
+  // Closing a closed tenant again cancels the jobs to which `lanekeeper reindex` has given their tenant since.
+  if (isHalfway || (action === 'close' && stored?.status !== 'erased')) {
     const closing = await quieten(run, await begin(run, stored, 'close'));
     if (!closing.action.isQuiet) return continueLater(job, run, closing);
     row = { ...closing, status: 'closed', action: undefined };
   }
-  await run.save(action === 'reopen' ? undefined : row);
+  if (action === 'reopen') row = undefined;
+  await run.save(row);
   return { cancelled: row?.cancelled ?? 0, notErased: [] };
 }
 

@@ -179,6 +179,24 @@ describe('a job without its tenant', () => {
     expect(problems).toEqual([expect.stringMatching(/"acme" has been erased.*erase it again/)]);
   });
 
+  it('is cancelled by closing its tenant again, as reindex advises', async () => {
+    await using local = await startLocal({ jobs });
+    const startAt = new Date(local.clock.now() + days(9));
+    await local.jobs.submit(oldSync, { ...request('acme', 'a'), startAt });
+    await act(local, 'close');
+    await local.runUntilIdle();
+
+    const { problems } = await reindexJobs(local.backend, { jobs });
+    await local.jobs.submit(tenantAction, {
+      key: 'again',
+      input: { tenant: 'acme', action: 'close' },
+    });
+    await local.runUntilIdle();
+
+    expect(problems).toEqual([expect.stringMatching(/"acme" has been closed.*close it again/)]);
+    expect(await getStatus(local, sync, 'a')).toBe('cancelled');
+  });
+
   it("doesn't start if its tenant is closed", async () => {
     await using local = await startLocal({ jobs });
     const startAt = new Date(local.clock.now() + hours(1));

@@ -114,12 +114,12 @@ function findErasureToRetry({ blocker }: TenantState, action: TenantVerb) {
   return action === 'erase' && blocker?.job.action === 'erase' ? blocker.job : undefined;
 }
 
-/** Returns a sentence if the action would change nothing. An erased tenant can be erased again, to check it once more. */
+/** Returns a sentence if the action would change nothing. Closing or erasing a tenant again checks its jobs once more. */
 function explainNeedless(state: TenantState, action: TenantVerb): Text | undefined {
   const { status, pending, hasMorePending } = state;
   const last = pending.at(-1);
   if (last === undefined) {
-    const results = { close: ['closed', 'erased'], reopen: ['open'], erase: [] as string[] };
+    const results = { close: ['erased'], reopen: ['open'], erase: [] as string[] };
     return results[action].includes(status) ? say`The tenant is already ${status}.` : undefined;
   }
   if (last.action !== action || hasMorePending) return undefined;
@@ -150,5 +150,5 @@ async function describeJobCount(source: JobSource, { tenant, status }: TenantSta
   const jobs = await readTenantJobs(source, tenant);
   if (jobs.value.length > 0 || status !== 'open')
     return say`The tenant ${code(tenant)} has ${formatCount(jobs, 'job')}.`;
-  return say`The tenant ${code(tenant)} has no jobs, so check that you have spelled it correctly.`;
+  return say`The tenant ${code(tenant)} has no jobs, so check that you have spelled it correctly. Jobs from before the setting ${code('tenant')} count only after ${code('lanekeeper reindex')}.`;
 }
