@@ -30,6 +30,7 @@ jobs:
           - npm run test:suite -- kill
           - npm run simulate -- faults
           - npm run simulate -- faults --scenario debounce
+          - npm run simulate -- faults --scenario tenants
           # These only have to work. Their timings and files are thrown away.
           - npm run bench -- batch
           - npm run bench -- cold
@@ -37,6 +38,7 @@ jobs:
           - npm run bench -- debounce
           - npm run bench -- latency
           - npm run bench -- postgres
+          - npm run bench -- tenants
           - npm run bench -- worker
           - npm run docs -- costs && npm run docs -- settings && npm run docs -- telemetry && npm run docs -- pictures
           - npm run check -- pull-request

@@ -29,7 +29,7 @@ const newestJobMessage = 'only the newest job message';
 const noMissedNotification = 'a job never waits for a notification';
 const versionChanges = 'the version changes exactly';
 
-/** These protect semaphores, counters, child batches, debounce rows and the timer's postponement, which the model doesn't have. */
+/** These protect semaphores, counters, child batches, debounce rows, tenants and the timer's postponement, which the model doesn't have. */
 export const guardsOutsideModel = [
   'schedule-position',
   'slot-free',
@@ -47,6 +47,7 @@ export const guardsOutsideModel = [
   'not-noted-again',
   'newest-job',
   'not-overtaken',
+  'no-tenant',
 ] as const;
 
 /** Every guard of every write of the model. */
