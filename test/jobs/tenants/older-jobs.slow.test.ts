@@ -85,7 +85,7 @@ describe('an erasure', () => {
     expect(await reindexJobs(local.backend, { jobs })).toMatchObject({ assignedJobs: 1 });
   });
 
-  it("names an older child whose parent's input is gone, until the child has its own setting", async () => {
+  it('names an older child whose parent was erased, until the child has its own setting', async () => {
     await using local = await startLocal({ jobs });
     await storeOldJob(local, 'acme', 'parent');
     await forgetTenant(local, part, 'child');

@@ -13,9 +13,7 @@ it('a dev server begins to close a tenant after a reload has added the setting "
   project.writeConfig(configWith('tenant: (tenant) => tenant'));
   await project.reload();
 
-  // The console's server asks a worker process to check the action's input, and to work out its group.
-  const input = JSON.stringify({ tenant: 'acme', action: 'close' });
-  await post(project.url, 'actions/job/submit', { name: 'lanekeeper-tenant', key: 'a', input });
+  await post(project.url, 'actions/tenant/close', { tenant: 'acme' });
 
   await expect
     .poll(() => createJobs(project.backend).getTenant('acme'), { timeout: 60_000 })
