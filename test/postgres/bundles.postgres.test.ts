@@ -5,6 +5,9 @@ import type { createManifest } from '../../lib/plan/manifest.ts';
 import { runCli } from '../support/cli.ts';
 import { copyShop } from './support/shop-project.ts';
 
+/** Each test bundles a whole project, which takes several times as long while other suites are running. */
+const timeout = 300_000;
+
 async function build(cwd: string) {
   expect(await runCli(['build'], { cwd })).toMatchObject({ code: 0, stderr: '' });
   const read = (path: string) => readFileSync(join(cwd, '.lanekeeper/build', path), 'utf8');
@@ -14,7 +17,9 @@ async function build(cwd: string) {
   return { manifest, listSources, readCode: (id: string) => read(`${id}/index.mjs`) };
 }
 
-it('gives a function that does not import lanekeeper/postgres none of its code, and a producer no relay and no SQL', async () => {
+it('gives a function that does not import lanekeeper/postgres none of its code, and a producer no relay and no SQL', {
+  timeout,
+}, async () => {
   const { manifest, listSources, readCode } = await build(copyShop());
   const ids = Object.keys(manifest.functions);
   const findIn = (pattern: RegExp) =>
@@ -29,7 +34,9 @@ it('gives a function that does not import lanekeeper/postgres none of its code, 
   expect(findIn(/\.\.\/orders\.ts$/)).toEqual(['queue-orders']);
 });
 
-it('describes a relay in a container, with its schedule and a target that the deployer provides', async () => {
+it('describes a relay in a container, with its schedule and a target that the deployer provides', {
+  timeout,
+}, async () => {
   const cwd = copyShop();
   const file = join(cwd, 'db.ts');
   writeFileSync(
