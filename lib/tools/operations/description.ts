@@ -10,9 +10,15 @@ export interface OperationDescription {
   readonly command: CommandForm | undefined;
   /** Only a list or a view has this. */
   readonly refresh?: Refresh | undefined;
-  /** Whether an action always asks first. */
-  readonly isRisky?: boolean | undefined;
+  /** Only an action has this. */
+  readonly risk?: Risk | undefined;
 }
+
+/**
+ * Says when an action can destroy or reorder work. If it does so only `sometimes`, each preview decides with `isRisky`.
+ * An action that never does has no `Risk`, so the web console accepts a click before its preview has arrived.
+ */
+export type Risk = 'always' | 'sometimes';
 
 /**
  * How often the web console may repeat a read by itself:

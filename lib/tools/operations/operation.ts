@@ -12,6 +12,7 @@ import type {
   FieldDescription,
   OperationDescription,
   Refresh,
+  Risk,
 } from './description.ts';
 import type { FieldInfo } from './fields.ts';
 import type { Page } from './page.ts';
@@ -28,8 +29,7 @@ export interface Operation<Name extends string = string, Schema = v.GenericSchem
   /** Absent if only the web console has the operation. */
   readonly command?: CommandForm | undefined;
   readonly refresh?: Refresh;
-  /** Whether an action can always destroy or reorder work. If that depends on the request, let its preview say so. */
-  readonly isRisky?: boolean;
+  readonly risk?: Risk | undefined;
 }
 
 export type RequestOf<Declared extends Operation> = v.InferInput<Declared['input']>;
@@ -134,7 +134,10 @@ export function defineAction<
     ...action,
     kind: 'action',
     input: v.strictObject(fields),
-    preview: async (...args) => ({ isRisky: action.isRisky, ...(await action.preview(...args)) }),
+    preview: async (...args) => ({
+      isRisky: action.risk === 'always',
+      ...(await action.preview(...args)),
+    }),
   };
 }
 
@@ -167,7 +170,7 @@ export function parseRequest<Schema extends v.GenericSchema>(
 
 /** Returns the declaration as plain data, from which flags, input elements and commands are made. */
 export function describeOperation(operation: Operation): OperationDescription {
-  const { kind, name, input, command, refresh, isRisky } = operation;
+  const { kind, name, input, command, refresh, risk } = operation;
   const fields = Object.entries(input.entries).flatMap(([name, schema]): FieldDescription[] => {
     const optional =
       schema.type === 'optional'
@@ -178,5 +181,5 @@ export function describeOperation(operation: Operation): OperationDescription {
     const initial = typeof optional?.default === 'string' ? optional.default : undefined;
     return [{ ...(info as FieldInfo), name, isRequired: optional === undefined, initial }];
   });
-  return { kind, name, fields, command, refresh, isRisky };
+  return { kind, name, fields, command, refresh, risk };
 }

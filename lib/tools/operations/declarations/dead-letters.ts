@@ -49,7 +49,7 @@ const removalFields = {
 export const redriveDeadLetters = defineAction({
   name: 'dead-letters/redrive',
   command: { name: 'dead-letters redrive', arguments: ['queue'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: {
     ...removalFields,
     rate: v.optional(
@@ -64,7 +64,7 @@ export const redriveDeadLetters = defineAction({
 export const purgeDeadLetters = defineAction({
   name: 'dead-letters/purge',
   command: { name: 'dead-letters purge', arguments: ['queue'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: { ...removalFields, all: flagField({ label: 'All', help: 'delete without a filter' }) },
   preview: (source, input, call) => previewRemoval(source, { ...input, kind: 'purge' }, call),
   apply: (source, input, call) => removeDeadLetters(source, { ...input, kind: 'purge' }, call),

@@ -44,7 +44,7 @@ export const resendEvents = defineAction({
 export const dropEvent = defineAction({
   name: 'events/drop',
   command: { name: 'outbox drop', arguments: ['name', 'key'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: {
     name: textField({ label: 'Job name', help: "the job's name, or its id" }),
     key: jobFilters.key,
@@ -57,7 +57,7 @@ export const dropEvent = defineAction({
 export const replayEvents = defineAction({
   name: 'events/replay',
   command: { name: 'outbox replay', arguments: ['name', 'key'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: {
     ...jobFilters,
     group: filterField({ label: 'Group', placeholder: 'KEY', help: 'only events of this group' }),
@@ -105,7 +105,7 @@ export const postgresGroups = defineList({
 export const dropPostgresMessage = defineAction({
   name: 'postgres/drop',
   command: { name: 'outbox drop --postgres', arguments: ['id'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: {
     id: v.pipe(
       textField({ label: 'Message', help: 'the id of a row' }),

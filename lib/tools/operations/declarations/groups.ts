@@ -60,7 +60,7 @@ function defineGroupAction<Verb extends GroupVerb>(verb: Verb) {
   return defineAction({
     name: `group/${verb}`,
     command: { name: `groups ${verb}`, arguments: ['name', 'key'] as const },
-    isRisky: verb === 'skip',
+    risk: verb === 'skip' ? 'always' : undefined,
     fields: {
       ...groupFields,
       reason: reasonField('your reason, which is saved in the job or the dead letter'),

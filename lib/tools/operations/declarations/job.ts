@@ -104,6 +104,7 @@ export const notifyJob = defineAction({
 export const retryJob = defineAction({
   name: 'job/retry',
   command: { name: 'jobs retry', arguments: ['job', 'key'] as const },
+  risk: 'sometimes',
   fields: {
     ...jobFields,
     seen,
@@ -134,7 +135,7 @@ export const retryJob = defineAction({
 export const cancelJob = defineAction({
   name: 'job/cancel',
   command: { name: 'jobs cancel', arguments: ['job', 'key'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: {
     ...jobFields,
     seen,
@@ -151,7 +152,7 @@ export const cancelJob = defineAction({
 export const eraseJob = defineAction({
   name: 'job/erase',
   command: { name: 'jobs erase', arguments: ['job', 'key'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: { ...jobFields, seen, reason: textField({ label: 'Reason', help: reasonHelp }) },
   preview: previewErasure,
   apply: applyErasure,
@@ -160,7 +161,7 @@ export const eraseJob = defineAction({
 export const resetVersion = defineAction({
   name: 'job/reset-version',
   command: { name: 'jobs reset-version', arguments: ['job', 'key'] as const },
-  isRisky: true,
+  risk: 'always',
   // `version` is the one on the page or in the preview. If the key remembers another one, the action does nothing.
   fields: { ...jobFields, version: v.optional(v.number()) },
   preview: previewReset,

@@ -62,7 +62,7 @@ const bulkFields = {
 export const retryJobs = defineAction({
   name: 'jobs/retry',
   command: { name: 'jobs retry', arguments: ['name'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: {
     ...bulkFields,
     status: v.optional(
@@ -84,7 +84,7 @@ export const retryJobs = defineAction({
 export const cancelJobs = defineAction({
   name: 'jobs/cancel',
   command: { name: 'jobs cancel', arguments: ['name'] as const },
-  isRisky: true,
+  risk: 'always',
   fields: bulkFields,
   preview: (source, input, call) => previewMany(source, { kind: 'cancel', ...input }, call),
   apply: (source, input, call) => applyMany(source, { kind: 'cancel', ...input }, call),

@@ -21,7 +21,7 @@ function defineTenantAction<const Verb extends TenantVerb>(action: Verb) {
   return defineAction({
     name: `tenant/${action}` as const,
     command: { name: `tenants ${action}`, arguments: ['tenant'] as const },
-    isRisky: action !== 'reopen',
+    risk: action === 'reopen' ? undefined : 'always',
     fields,
     preview: (source, { tenant }) => previewTenantAction(source, action, tenant),
     apply: (source, { tenant }) => applyTenantAction(source, action, tenant),

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { createJobId } from '../../../../lib/core/stored/job-keys.ts';
 import { serve, useBrowser } from './open-console.ts';
 import { sceneAddresses, startScene } from './scene.ts';
 import { serveUnreliably } from './unreliable-server.ts';
@@ -47,6 +48,27 @@ it('forgets the error of a wrong input when it is corrected, and accepts an imme
   await expect
     .poll(() => scene.local.jobs.get(scene.jobs.payout, 'po-1'), { timeout: 60_000 })
     .toBeDefined();
+});
+
+it('offers to retry a job with a corrected input only once its preview is shown', async () => {
+  await using scene = await startScene();
+  const server = await serveUnreliably(scene.writable);
+  const page = await openTab();
+  await page.goto(`${server.url}job?id=${createJobId('payout', 'po-21340')}`);
+  const dialog = page.getByRole('dialog');
+  const submit = dialog.locator('[type=submit]');
+  const answer = server.hang(/previews/);
+
+  await page.getByRole('button', { name: 'Correct the input…' }).click();
+  await dialog
+    .getByLabel('Input, as JSON')
+    .fill('{"sellerId":"seller-0377","cents":1,"iban":"DE02"}');
+  await dialog.getByText('Checking what would happen…').waitFor();
+  expect(await submit.isEnabled()).toBe(false);
+  answer();
+  await submit.click();
+
+  await page.getByText('The job runs again.').waitFor();
 });
 
 it('keeps the focus in the page when an action removes its own button', async () => {

@@ -20,8 +20,6 @@ it('corrects the input of a notified job only if the operator reuses its notific
   await dialog.getByLabel('Input, as JSON').fill('100');
   await dialog.getByText('would also count for the new input').waitFor();
   await dialog.getByLabel('Reuse notifications').check();
-  // A new input is risky, so a click before its preview would only show that preview.
-  await dialog.getByText('The job receives its old notifications again').waitFor();
   await dialog.locator('[type=submit][aria-disabled=false]').click();
 
   await page.getByText('The job runs again.').waitFor();

@@ -31,17 +31,19 @@ interface ActionButtonProps<Name extends ActionName> extends Pick<Action, 'label
 export function ActionButton<Name extends ActionName>(props: ActionButtonProps<Name>) {
   const { operation, request, label, Icon, isPrimary, prepareFields, onSubmit } = props;
   const { showDialog, showToast } = useOverlays();
-  const { fields: declared, isRisky } = useOperation(operation);
+  const { fields: declared, risk } = useOperation(operation);
   const openFields = declared.filter(({ name }) => !(name in request));
   const opensDialog =
-    useSource().kind === 'deployment' || isRisky || openFields.some(({ isNote }) => !isNote);
+    useSource().kind === 'deployment' ||
+    risk === 'always' ||
+    openFields.some(({ isNote }) => !isNote);
   const applying = useApply();
 
   async function start(): Promise<void> {
     if (props.list) requireAppliedFilters(props.list);
     const changes: Partial<Record<string, Partial<Field>>> = (await prepareFields?.()) ?? {};
     const fields = openFields.map((field) => ({ ...field, ...changes[field.name] }));
-    const action: Action = { operation, label, request, isRisky, fields, onSubmit };
+    const action: Action = { operation, label, request, risk, fields, onSubmit };
     const preview = opensDialog ? undefined : await fetchPreview(action, request);
     if (preview?.isPossible && !preview.isRisky) applying.mutate({ action, request, preview });
     else showDialog(<ActionDialog action={action} />);

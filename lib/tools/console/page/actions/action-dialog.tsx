@@ -121,13 +121,9 @@ function usePreview(action: Action, values: Values) {
 
 type Previewing = ReturnType<typeof usePreview>;
 
-/** The user must have seen the preview of a risky action. For any other action, they needn't wait for it. */
-function isReady(
-  action: Action,
-  { preview, lastPreview, error, advice }: Previewing,
-  typed: string,
-): boolean {
-  if (preview === undefined) return !(lastPreview ?? action).isRisky && !error && !advice;
+/** The user must have seen the preview of an action that may be risky. For any other action, they needn't wait for it. */
+function isReady(action: Action, { preview, error, advice }: Previewing, typed: string): boolean {
+  if (preview === undefined) return action.risk === undefined && !error && !advice;
   return preview.isPossible && typed.trim() === (preview.confirmation ?? '');
 }
 

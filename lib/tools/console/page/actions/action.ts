@@ -2,7 +2,7 @@
 
 import { useMutation, useQueryClient } from '@tanstack/preact-query';
 import type { ActionOutcome } from '../../../operations/action.ts';
-import type { FieldDescription } from '../../../operations/description.ts';
+import type { FieldDescription, Risk } from '../../../operations/description.ts';
 import type { ActionPreview } from '../../../operations/operation.ts';
 import { say } from '../../../operations/text.ts';
 import { type ActionName, post, type RequestError, timeouts } from '../api.ts';
@@ -15,7 +15,7 @@ export interface Action {
   readonly label: string;
   /** The part of the request that the button has decided, from the data that the page showed at the click. */
   readonly request: Values;
-  readonly isRisky: boolean | undefined;
+  readonly risk: Risk | undefined;
   /** The fields that the user fills in. */
   readonly fields: readonly Field[];
   /** Is called with what the user has filled in, when they confirm the action. */
