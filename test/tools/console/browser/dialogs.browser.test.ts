@@ -15,6 +15,8 @@ it('shows a slow action as busy, and keeps a later dialog open when its answer a
   const answer = server.hang(/actions/);
 
   await page.getByRole('button', { name: 'Pause' }).click();
+  // Closing the dialog before its preview has arrived would withdraw the click.
+  await dialog.getByText('stops reading the queue').waitFor();
   await dialog.getByRole('button', { name: 'Pause' }).click();
   await dialog.locator('[aria-busy=true]').waitFor();
   await dialog.getByRole('button', { name: 'Close' }).click();
