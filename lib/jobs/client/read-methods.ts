@@ -22,7 +22,7 @@ import { checkTenant } from '../definition/tenant-settings.ts';
 import type { TenantView } from '../definition/tenant-view.ts';
 import type { Engine } from '../engine/engine.ts';
 import { readJobOrThrow } from '../engine/malformed-rows.ts';
-import { readStoredInput } from '../engine/stored-input.ts';
+import { hasInput, readStoredInput } from '../engine/stored-input.ts';
 import type { Job } from '../job.ts';
 import { hasEnded, type JobRow } from '../row/job-row.ts';
 import { readTenantRow } from '../row/tenant-row.ts';
@@ -75,7 +75,7 @@ export function createReadMethods({ backend, permissions, getEngine }: ClientCon
     async readInput(job: Job, key: string) {
       const row = await readJobByKey(getEngine(job).store, job, key);
       if (row === undefined) throw missingFailure(job, key);
-      if (row.erasedAt !== undefined || row.supersededBy) throw erasedFailure(job, key);
+      if (!hasInput(row)) throw erasedFailure(job, key);
       return readStoredInput(backend.bucket, row);
     },
     readStep: async (job: Job, key: string, name: string) =>
@@ -104,6 +104,6 @@ async function waitForEnd({ store, clock }: Engine, job: Job, key: string, timeo
 function erasedFailure({ name }: Job, key: string): Failure {
   return fatal(
     'job-erased',
-    `job "${name}" with the key ${JSON.stringify(key)} was erased or superseded, or its retention is over, so it has no input any more. Read the input before you erase the job`,
+    `job "${name}" with the key ${JSON.stringify(key)} was erased or superseded, or its tenant was erased, or its retention is over, so it has no input any more. Read the input before you erase the job`,
   );
 }

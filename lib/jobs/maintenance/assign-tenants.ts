@@ -13,10 +13,11 @@ import { tenantJobName } from '../../core/stored/names.ts';
 import { formatIssues, runSchema } from '../../core/values/schema.ts';
 import { getDefinition, type JobDefinition } from '../definition/job-definition.ts';
 import { chooseTenant } from '../definition/tenant-settings.ts';
+import { findTenantSources, type TenantSources } from '../definition/tenant-sources.ts';
 import { type Engine, tryWrites } from '../engine/engine.ts';
 import { buildUpdate } from '../engine/job-writes.ts';
 import { readWellFormedJob } from '../engine/malformed-rows.ts';
-import { readStoredInput } from '../engine/stored-input.ts';
+import { hasInput, readStoredInput } from '../engine/stored-input.ts';
 import { incarnationIs } from '../fencing.ts';
 import type { Job } from '../job.ts';
 import type { JobRow } from '../row/job-row.ts';
@@ -31,7 +32,12 @@ export type TenantSource =
   /** The tenant can be computed from the input of the job itself or of an ancestor. */
   | { readonly kind: 'input'; readonly job: JobRow }
   /** The ancestor whose input would tell the tenant has been erased or deleted. */
-  | { readonly kind: 'lost' };
+  | { readonly kind: 'lost' }
+  /**
+   * An ancestor without the setting has been deleted, so we can't tell whether it had inherited a tenant. The same
+   * happens to new jobs that rightly have no tenant, so such a job doesn't stop an erasure, and only `reindex` names it.
+   */
+  | { readonly kind: 'unknown'; readonly ancestorName: string };
 
 type HasSetting = (jobName: string) => boolean;
 
@@ -60,10 +66,9 @@ async function findInFamily(
   const parent = await readWellFormedJob(store, job.parent.id);
   if (parent?.incarnation === job.parent.incarnation)
     return findInFamily(store, parent, hasSetting);
-  return hasSetting(parseJobName(job.parent.id)) ? { kind: 'lost' } : undefined;
+  const ancestorName = parseJobName(job.parent.id);
+  return hasSetting(ancestorName) ? { kind: 'lost' } : { kind: 'unknown', ancestorName };
 }
-
-const hasInput = ({ input, inputKey }: JobRow): boolean => (input ?? inputKey) !== undefined;
 
 /** Gives the unassigned jobs their tenants during one run of `lanekeeper reindex`. */
 export class TenantAssignment {
@@ -73,12 +78,16 @@ export class TenantAssignment {
   readonly #engine: Engine;
   /** The jobs that have the setting `tenant`, by their names. */
   readonly #definitions: ReadonlyMap<string, JobDefinition>;
+  readonly #sources: TenantSources;
+  /** For each type of job, the id of one job that may have had a tenant through a deleted ancestor. */
+  readonly #doubtfulJobs = new Map<string, string>();
   readonly #tenants = new Set<string>();
   readonly #problems: string[] = [];
 
   constructor(backend: Backend, engine: Engine, jobs: readonly Job[]) {
     const withSetting = jobs.map(getDefinition).filter(({ tenant }) => tenant !== undefined);
     this.#backend = backend;
+    this.#sources = findTenantSources(jobs);
     this.#engine = engine;
     this.#definitions = new Map(withSetting.map((job) => [job.name, job]));
   }
@@ -106,6 +115,10 @@ export class TenantAssignment {
   /** Returns what an operator has to resolve. A tenant may have been closed or erased before its jobs had a tenant. */
   async listProblems(): Promise<readonly string[]> {
     const problems = [...this.#problems];
+    for (const [name, id] of this.#doubtfulJobs)
+      problems.push(
+        `some ${name} jobs, such as ${id}, have no tenant, and the jobs from which they could inherit one are gone. If they hold a tenant's data, an erasure misses it. In that case, give job "${name}" a setting "tenant" of its own, or erase those jobs with "lanekeeper jobs erase", and run this command again`,
+      );
     await forEachConcurrently(this.#tenants, concurrency, async (tenant) => {
       const { status } = (await readTenantRow(this.#engine.store, tenant)) ?? {};
       if (status !== 'closed' && status !== 'erased') return;
@@ -121,6 +134,11 @@ export class TenantAssignment {
     const hasSetting = (name: string) => this.#definitions.has(name);
     const source = await findTenantSource(this.#engine.store, job, hasSetting);
     if (source === undefined || source.kind === 'known') return source?.tenant;
+    if (source.kind === 'unknown') {
+      if (Object.hasOwn(this.#sources, source.ancestorName))
+        this.#doubtfulJobs.set(job.name, job.id);
+      return undefined;
+    }
     if (source.kind === 'lost')
       throw fatal(
         'tenant-invalid',

@@ -27,13 +27,14 @@ import {
 import type { DefinedJob } from '../declare-job.ts';
 import { defineJob } from '../define-job.ts';
 import type { Attempt } from '../definition/attempt-api.ts';
+import type { TenantSources } from '../definition/tenant-sources.ts';
 import { getInternals } from '../handler/attempt-internals.ts';
 import { type BusyTenant, type Closure, readTenantRow, type TenantRow } from '../row/tenant-row.ts';
 import { ActionRun } from './action-run.ts';
 import { notErased } from './not-erased.ts';
 import { continuePass, isComplete, readEntries, withPass } from './pass.ts';
 import { type TenantActionInput, type TenantActionOutput, tenantAction } from './tenant-action.ts';
-import { findUnassignedJobs, longestIndexLag, type TenantSources } from './unassigned-jobs.ts';
+import { findUnassignedJobs, longestIndexLag } from './unassigned-jobs.ts';
 
 /** A submission that has just found the tenant open may still arrive, so only a pass after this time counts as quiet. */
 const shortestClosing = minutes(1);

@@ -14,16 +14,11 @@ import { parseJobId, type RowKey } from '../../core/stored/job-keys.ts';
 import { listIndex, shards, tables } from '../../core/stored/names.ts';
 import { bookmarkKey } from '../../core/stored/tenant-keys.ts';
 import { days } from '../../core/time.ts';
+import type { TenantSources } from '../definition/tenant-sources.ts';
 import { tryWrites } from '../engine/engine.ts';
 import { readWellFormedJob } from '../engine/malformed-rows.ts';
 import { findTenantSource } from '../maintenance/assign-tenants.ts';
 import type { ActionRun } from './action-run.ts';
-
-/**
- * Has an entry for each type of job that can have a tenant. The entry lists the types with the setting `tenant` from
- * which such a job can get its tenant: its own type, or else the types of its possible ancestors.
- */
-export type TenantSources = Readonly<Record<string, readonly string[]>>;
 
 export type Search =
   | { readonly kind: 'none' }
@@ -84,8 +79,8 @@ async function readJobs({ engine }: ActionRun, entries: readonly Row[], sources:
     const job = await readWellFormedJob(engine.store, parseJobId(entry));
     if (job === undefined || job.incarnation !== entry['incarnation']) return;
     if (job.submittedAt > cutoff) firstNew = Math.min(firstNew, index);
-    if (await findTenantSource(engine.store, job, (name) => sources.includes(name)))
-      unassigned.push(job.id);
+    const source = await findTenantSource(engine.store, job, (name) => sources.includes(name));
+    if (source !== undefined && source.kind !== 'unknown') unassigned.push(job.id);
   });
   return { unassigned, passed: entries.slice(0, firstNew) };
 }

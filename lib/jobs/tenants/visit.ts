@@ -28,7 +28,7 @@ import type { ActionRun } from './action-run.ts';
 /** What a pass has learned about one job. */
 export interface Visit {
   readonly isFound?: boolean;
-  /** Whether the job was unfinished, or blocked its group. */
+  /** Whether the job was unfinished, blocked its group, or has yet to be taken from a parent that waits for us. */
   readonly wasActive?: boolean;
   /** Whether closing the tenant has cancelled the job, in this visit or earlier. */
   readonly isCancelled?: boolean;
@@ -54,10 +54,11 @@ export async function visitEntry(run: ActionRun, row: BusyTenant, entry: Row): P
 
 function decideVisit(run: ActionRun, job: JobRow, row: BusyTenant, now: Instant): Decision<Visit> {
   const transition = chooseTransition(run, job, row, now);
-  const { status, closure, changedAt } = transition?.job ?? job;
+  const visited = transition?.job ?? job;
+  const { status, closure, changedAt } = visited;
   const result = {
     isFound: true,
-    wasActive: isActive(job),
+    wasActive: isActive(job) || (getClosure(row) === 'erase' && run.isSiblingOf(visited)),
     isCancelled: status === 'cancelled' && closure !== undefined && changedAt >= row.closedAt,
     wasChanged: transition !== undefined,
     wasCancellation: transition !== undefined && (isActive(job) || status !== job.status),

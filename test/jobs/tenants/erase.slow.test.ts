@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createJobId } from '../../../lib/core/stored/job-keys.ts';
 import {
   days,
+  defineConsumer,
   defineJob,
   hours,
   minutes,
@@ -159,7 +160,56 @@ describe('erasing a tenant', () => {
     expect(local.events(daily)[0]?.data).toMatchObject({ code: 'child-failed' });
   });
 
-  it('deletes the children of a parent that waits for the erasure', async () => {
+  it('tells a consumer that a child which was started meanwhile has no input', async () => {
+    const nightly = defineJob({
+      name: 'nightly',
+      input: v.null(),
+      uses: [sync],
+      async run(job) {
+        await job.all('all', sync, [request('acme', 'child')], { allowFailures: true });
+      },
+    });
+    await using local = await startLocal({ jobs: [sync, nightly] });
+    await act(local, 'erase');
+    await local.clock.advance(minutes(5));
+
+    await local.jobs.submit(nightly, { key: 'n', input: null });
+    await local.runUntilIdle();
+
+    await expect(local.jobs.readInput(sync, 'child')).rejects.toMatchObject({ code: 'job-erased' });
+  });
+
+  it('fails a waiting parent that reads the results of deleted children outside a step', async () => {
+    const offboard = defineJob({
+      name: 'offboard',
+      input: v.string(),
+      uses: [sync, tenantAction],
+      async run(job) {
+        const tenant = job.input;
+        const children = await job.all('export', sync, [request(tenant, `${tenant}/1`)]);
+        const readKeys = async () => (await children.results().toArray()).map(({ key }) => key);
+        const keys = await (job.key === 'in-step' ? job.step('read', readKeys) : readKeys());
+        await job.call('erase', tenantAction, { input: { tenant, action: 'erase' } });
+        return job.complete({ output: keys });
+      },
+    });
+    await using local = await startLocal({ jobs: [sync, offboard] });
+
+    await local.jobs.submit(offboard, { key: 'in-step', input: 'acme' });
+    await local.jobs.submit(offboard, { key: 'outside', input: 'other' });
+    await local.clock.advance(days(2));
+
+    expect(await local.jobs.get(offboard, 'in-step')).toMatchObject({ output: ['acme/1'] });
+    expect(await local.jobs.get(offboard, 'outside')).toMatchObject({
+      failure: { code: 'child-deleted' },
+    });
+  });
+
+  it.each([
+    ['without a fault', undefined],
+    ["while a child's event can't be published", minutes(5)],
+  ])('deletes the children of a parent that waits for the erasure, %s', async (_, outage) => {
+    const audit = defineConsumer({ name: 'audit', events: sync, async handle() {} });
     const offboard = defineJob({
       name: 'offboard',
       input: v.null(),
@@ -169,7 +219,8 @@ describe('erasing a tenant', () => {
         await job.call('erase', tenantAction, { input: { tenant: 'acme', action: 'erase' } });
       },
     });
-    await using local = await startLocal({ jobs: [sync, offboard] });
+    await using local = await startLocal({ jobs: [sync, offboard], consumers: [audit] });
+    if (outage) local.faults.outage('events', outage);
 
     await local.jobs.submit(offboard, { key: 'o', input: null });
     await local.clock.advance(days(2));
@@ -197,6 +248,45 @@ describe('erasing a tenant', () => {
     const cancelled = local.events(purchase).filter(({ type }) => type === 'purchase.cancelled');
     expect(cancelled.map(({ job }) => job.key)).toEqual(['bug']);
     expect(await getStatus(local, purchase, 'bug')).toBe('cancelled');
+  });
+
+  it('keeps the steps of older descendants for as long as the job that it has cancelled', async () => {
+    const charge = defineJob({
+      name: 'charge',
+      input: v.null(),
+      async run(job) {
+        await job.step('pay', async () => 'payment-1');
+      },
+    });
+    const checkout = defineJob({
+      name: 'checkout',
+      input: v.null(),
+      uses: [charge],
+      async run(job) {
+        await job.call('charge', charge, { key: 'c', input: null });
+      },
+    });
+    const order = defineJob({
+      ...ofShop,
+      name: 'order',
+      uses: [checkout],
+      retry: { maxAttempts: 1 },
+      async run(job) {
+        await job.call('checkout', checkout, { input: null });
+        throw new TypeError('no address');
+      },
+    });
+    await using local = await startLocal({ jobs: [order, checkout, charge] });
+    await local.jobs.submit(order, request('acme', 'o'));
+    await local.clock.advance(days(3));
+
+    await act(local, 'erase');
+    await local.clock.advance(hours(23));
+    expect(await local.jobs.readStep(charge, 'c', 'pay')).toMatchObject({ kind: 'saved' });
+    await local.clock.advance(hours(5));
+
+    expect(await getStatus(local, charge, 'c')).toBeUndefined();
+    expect(await getTenantStatus(local)).toBe('erased');
   });
 
   it('refuses a returning tenant at first, whose old keys then start new jobs', async () => {

@@ -167,6 +167,44 @@ describe('a job without its tenant', () => {
     expect(list.map(({ key }) => key)).toEqual(['child', 'parent']);
   });
 
+  it('is named by reindex if its ancestors have expired, but holds up no erasure', async () => {
+    const common = { input, retention: days(7) };
+    const middle = defineJob({
+      ...common,
+      name: 'middle',
+      uses: [part],
+      async run(job) {
+        await job.call('part', part, { key: 'leaf', input: job.input });
+      },
+    });
+    const root = defineJob({
+      ...common,
+      ...ofShop,
+      name: 'root',
+      uses: [middle],
+      async run(job) {
+        await job.call('middle', middle, { input: job.input });
+      },
+    });
+    const family = [root, middle, part] as const;
+    await using local = await startLocal({ jobs: family });
+    await local.jobs.submit(root, request('acme', 'root'));
+    await local.runUntilIdle();
+    await forgetTenant(local, part, 'leaf');
+    await local.clock.advance(days(9));
+
+    const { problems } = await reindexJobs(local.backend, { jobs: family });
+    const unrelated = await reindexJobs(local.backend, { jobs: [sync, middle, part] });
+    await act(local, 'erase');
+    await local.clock.advance(days(2));
+
+    expect(problems).toEqual([
+      expect.stringMatching(new RegExp(`${createJobId('part', 'leaf')}.*an erasure misses it`)),
+    ]);
+    expect(unrelated.problems).toEqual([]);
+    expect(await getTenantStatus(local)).toBe('erased');
+  });
+
   it('is reported by reindex if its tenant was erased while the job had no such setting', async () => {
     await using local = await startLocal({ jobs });
     await local.jobs.submit(part, request('acme', 'a'));
