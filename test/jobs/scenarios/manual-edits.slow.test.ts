@@ -57,6 +57,28 @@ describe('a parent whose child was deleted', () => {
     ]);
   });
 
+  it('can still read the results of its other children', async () => {
+    const reader = defineJob({
+      name: 'reader',
+      input: task,
+      uses: [slow],
+      async run(job) {
+        const requests = [request('deleted', 0), request('kept', 0)];
+        const children = await job.all('all', slow, requests, { allowFailures: true });
+        return (await children.results().toArray()).map(({ key }) => key);
+      },
+    });
+    await using local = startMetered({ jobs: [reader, slow] });
+    await local.jobs.submit(reader, request('ada', 0));
+    await local.runUntilIdle();
+    await edit(local, slow, 'deleted-0');
+    await local.jobs.cancel(slow, 'kept-0');
+
+    await local.clock.advance(hours(2.1));
+
+    expect(await local.jobs.get(reader, 'ada-0')).toMatchObject({ output: ['kept-0'] });
+  });
+
   it('can be cancelled', async () => {
     await using local = await startParent(2);
     await edit(local, slow, 'child0-0');
