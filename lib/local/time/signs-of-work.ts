@@ -7,7 +7,6 @@
  * work.
  */
 
-import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { type Duration, milliseconds } from '../../core/time.ts';
 import { listHiddenFileRequests } from './hidden-file-requests.ts';
@@ -28,17 +27,15 @@ const noticeablePoolTime = milliseconds(5);
  */
 export function watchThreadPool(limit: Duration) {
   const start = hostTimers.now();
-  let lowestPoolTime = measureThreadPool();
+  let lastPoolTime = measureThreadPool();
   const watch = { quietTime: 0, addPause };
   function addPause(pause: number): void {
     const now = hostTimers.now();
     const poolTime = measureThreadPool();
     watch.quietTime += pause;
-    // The measurement can also fall, so we look for a rise from its lowest value.
-    lowestPoolTime = Math.min(lowestPoolTime, poolTime);
-    const hasPoolWorked = poolTime - lowestPoolTime > noticeablePoolTime;
+    const hasPoolWorked = poolTime - lastPoolTime > noticeablePoolTime;
     if (hasPoolWorked && now - start < limit) {
-      lowestPoolTime = poolTime;
+      lastPoolTime = poolTime;
       watch.quietTime = 0;
     }
   }
@@ -46,19 +43,15 @@ export function watchThreadPool(limit: Duration) {
 }
 
 /**
- * Estimates how many milliseconds of CPU time the thread pool has used. We have to measure this, because Node.js lists
- * no active resource for work such as `gzip` or `pbkdf2`.
- *
- * The estimate is the CPU time of the whole process, minus the time for which the main thread was not idle. While the
- * main thread waits for a CPU, only the second number grows, so the estimate falls. Only a rise means something.
+ * Returns how many milliseconds of CPU time all threads but the main one have used. We have to measure this, because
+ * Node.js lists no active resource for work in its thread pool, such as `gzip` or `pbkdf2`.
  */
 function measureThreadPool(): number {
   // If this test runs in a worker thread, the CPU time of the process may include other tests.
   if (!isMainThread) return 0;
-  const { user, system } = process.cpuUsage();
-  // `eventLoopUtilization` would give the same number, but it reads a clock that fake timers replace.
-  const mainThreadTime = hostTimers.now() - performance.nodeTiming.idleTime;
-  return (user + system) / 1000 - mainThreadTime;
+  const all = process.cpuUsage();
+  const main = process.threadCpuUsage();
+  return (all.user + all.system - main.user - main.system) / 1000;
 }
 
 export function countFilesAndSockets(): number {
