@@ -11,7 +11,7 @@ import { formatTenantKey } from '../../../core/stored/tenant-keys.ts';
 import { toFields } from '../../../core/values/fields.ts';
 import { checkTenant } from '../../../jobs/definition/tenant-settings.ts';
 import type { TenantView } from '../../../jobs/definition/tenant-view.ts';
-import { readStoredInput } from '../../../jobs/engine/stored-input.ts';
+import { hasInput, readStoredInput } from '../../../jobs/engine/stored-input.ts';
 import { isActive, type JobRow } from '../../../jobs/row/job-row.ts';
 import { readTenantRow } from '../../../jobs/row/tenant-row.ts';
 import { notErased } from '../../../jobs/tenants/not-erased.ts';
@@ -131,7 +131,7 @@ async function readRecentActions(source: JobSource, { tenant, pending }: TenantS
 }
 
 async function summarizeAction({ backend }: JobSource, job: JobRow): Promise<ActionSummary> {
-  const input = job.erasedAt === undefined ? await readStoredInput(backend.bucket, job) : undefined;
+  const input = hasInput(job) ? await readStoredInput(backend.bucket, job) : undefined;
   const action = toFields(input)['action'] as TenantVerb | undefined;
   return { ...summarizeJob(job, backend.clock.now()), action };
 }
