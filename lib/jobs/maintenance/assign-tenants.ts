@@ -115,10 +115,6 @@ export class TenantAssignment {
   /** Returns what an operator has to resolve. A tenant may have been closed or erased before its jobs had a tenant. */
   async listProblems(): Promise<readonly string[]> {
     const problems = [...this.#problems];
-    for (const [name, id] of this.#doubtfulJobs)
-      problems.push(
-        `some ${name} jobs, such as ${id}, have no tenant, and the jobs from which they could inherit one are gone. If they hold a tenant's data, an erasure misses it. In that case, give job "${name}" a setting "tenant" of its own, or erase those jobs with "lanekeeper jobs erase", and run this command again`,
-      );
     await forEachConcurrently(this.#tenants, concurrency, async (tenant) => {
       const { status } = (await readTenantRow(this.#engine.store, tenant)) ?? {};
       if (status !== 'closed' && status !== 'erased') return;
@@ -128,6 +124,15 @@ export class TenantAssignment {
       );
     });
     return problems;
+  }
+
+  /** Returns what only an operator can judge, because jobs that rightly have no tenant look the same. */
+  listWarnings(): readonly string[] {
+    return Array.from(
+      this.#doubtfulJobs,
+      ([name, id]) =>
+        `some ${name} jobs, such as ${id}, have no tenant, and the jobs from which they could inherit one are gone. If they hold no tenant's data, you need not do anything. Otherwise an erasure misses that data, so give job "${name}" a setting "tenant" of its own and run this command again, or erase those jobs with "lanekeeper jobs erase"`,
+    );
   }
 
   async #findTenant(job: JobRow): Promise<string | undefined> {

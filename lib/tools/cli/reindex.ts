@@ -87,6 +87,7 @@ function listEffects(report: ReindexReport): readonly Text[] {
     expiredJobs > 0 &&
       say`This causes the permanent deletion of ${formatCount(expiredJobs, 'finished job')} whose ${code('retention')} time is already over.`,
     ...shortenProblems(problems, 'You must resolve this problem yourself: ').map((line) => [line]),
+    ...report.warnings.map((warning) => [`Check this yourself: ${warning}`]),
     report.assignedJobs > 0 &&
       say`This assigns a tenant to ${formatCount(report.assignedJobs, 'job')}. If a job's tenant is being erased, the job is then deleted too.`,
     updatedJobs > 0 &&
@@ -106,7 +107,11 @@ function printReport({ printResult }: Shell, report: ReindexReport): CommandResu
   if (report.assignedJobs > 0)
     changes.push(`assigned a tenant to ${formatCount(report.assignedJobs, 'job')}`);
   const lines = hasChanges(report) ? changes : [describeNoChanges(report)];
-  printResult({ ...report, dryRun: false }, [...lines, ...shortenProblems(problems)]);
+  printResult({ ...report, dryRun: false }, [
+    ...lines,
+    ...shortenProblems(problems),
+    ...report.warnings,
+  ]);
   return toCommandResult(report);
 }
 

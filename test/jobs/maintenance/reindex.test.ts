@@ -78,6 +78,7 @@ describe('reindex after a change of the retention', () => {
       expiredJobs: 0,
       repairedGroupsAndLimits: 0,
       problems: [],
+      warnings: [],
     });
   });
 
@@ -138,6 +139,7 @@ describe('reindex after a restore', () => {
       expiredJobs: 0,
       repairedGroupsAndLimits: 0,
       problems: [],
+      warnings: [],
     });
     expect(await scan(local)).toEqual(before);
   });
@@ -152,6 +154,7 @@ describe('reindex after a restore', () => {
       expect(await reindexJobs(local.backend)).toMatchObject({
         repairedGroupsAndLimits: 1,
         problems: [],
+        warnings: [],
       });
 
       expect(await readStates(local, 'a', 'b', 'c')).toEqual(['notification', 'group', 'group']);
@@ -271,6 +274,7 @@ describe('reindex after a restore', () => {
       expiredJobs: 0,
       repairedGroupsAndLimits: 1,
       problems: [],
+      warnings: [],
     });
     expect(await scan(local)).toEqual(before);
   });

@@ -193,15 +193,15 @@ describe('a job without its tenant', () => {
     await forgetTenant(local, part, 'leaf');
     await local.clock.advance(days(9));
 
-    const { problems } = await reindexJobs(local.backend, { jobs: family });
+    const { problems, warnings } = await reindexJobs(local.backend, { jobs: family });
     const unrelated = await reindexJobs(local.backend, { jobs: [sync, middle, part] });
     await act(local, 'erase');
     await local.clock.advance(days(2));
 
-    expect(problems).toEqual([
-      expect.stringMatching(new RegExp(`${createJobId('part', 'leaf')}.*an erasure misses it`)),
+    expect(warnings).toEqual([
+      expect.stringMatching(new RegExp(`${createJobId('part', 'leaf')}.*an erasure misses that`)),
     ]);
-    expect(unrelated.problems).toEqual([]);
+    expect([problems, unrelated.warnings]).toEqual([[], []]);
     expect(await getTenantStatus(local)).toBe('erased');
   });
 

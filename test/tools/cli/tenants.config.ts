@@ -11,8 +11,17 @@ async function run(job: { input: z.infer<typeof input> }): Promise<void> {
   if (job.input.fails) throw fatal('broken', 'the other service has refused the job');
 }
 
+/** Has a tenant only if it inherits one. */
+export const part = defineJob({ name: 'part', input, run });
 export const sync = defineJob({ name: 'sync', input, tenant, run });
-export const report = defineJob({ name: 'report', input, tenant, group: () => 'all', run });
+export const report = defineJob({
+  name: 'report',
+  input,
+  tenant,
+  uses: [part],
+  group: () => 'all',
+  run,
+});
 
 /** All tenants use the same debounce key. */
 export const index = defineJob({
@@ -28,6 +37,6 @@ export const index = defineJob({
   async run() {},
 });
 
-export const jobs = [sync, report, index];
+export const jobs = [sync, report, index, part];
 
 export default defineConfig({ jobs });

@@ -8,7 +8,7 @@ import { createJobChecks } from '../../../lib/tools/operations/jobs/checks.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import { parseJsonLines, runCli } from '../../support/cli.ts';
 import { startOnCall, startOperator } from './on-call.ts';
-import { index, jobs, report, sync } from './tenants.config.ts';
+import { index, jobs, part, report, sync } from './tenants.config.ts';
 
 const config = '--config test/tools/cli/tenants.config.ts';
 
@@ -231,6 +231,22 @@ describe('lanekeeper reindex', () => {
       text: expect.stringMatching(/assigns a tenant to 1 job.*assigned a tenant to 1 job/),
     });
     expect(await listKeys('--tenant ada')).toEqual(['old']);
+  });
+
+  it('names a job that may have had a tenant through a deleted parent, but succeeds', async () => {
+    const { local, settle, run } = startShops();
+    await local.jobs.submit(part, { key: 'leaf', input: { shop: 'ada' } });
+    await settle();
+    const id = createJobId('part', 'gone');
+    const set = { parent: { id, incarnation: 'old', step: 'a', batch: 0, index: 0 } };
+    const key = jobRowKey(createJobId('part', 'leaf'));
+    await local.backend.store.commit([{ table: tables.jobs, key, kind: 'update', when: [], set }]);
+
+    for (const flag of ['--dry-run', '--yes'])
+      expect(await run(`reindex ${flag} ${config}`)).toMatchObject({
+        code: 0,
+        text: expect.stringMatching(/some part jobs.*you need not do anything/),
+      });
   });
 
   it('prints only the first of many similar problems', async () => {
