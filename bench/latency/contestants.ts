@@ -8,7 +8,7 @@ import { createHandler, onAws } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import type { QueueAddress } from '../../lib/aws/sqs/queues.ts';
 import { timerHandler } from '../../lib/jobs/outbox/timer-handler.ts';
-import { planQueue, planWakeUpQueue } from '../../lib/plan/topology.ts';
+import { planDelayQueue, planQueue } from '../../lib/plan/topology.ts';
 import { findFreePort } from '../../scripts/emulators/ports.ts';
 import { createResources } from '../../test/aws/support/emulator-tools.ts';
 import { startBullMq } from '../peers/bullmq.ts';
@@ -100,7 +100,7 @@ async function createStack({ endpoint }: DelayedAws) {
     queues: [
       planQueue({ kind: 'job', name: 'ping' }),
       planQueue({ kind: 'consumer', name: 'listener' }),
-      planWakeUpQueue(),
+      planDelayQueue('timer'),
     ],
     topics: ['events'],
   });

@@ -22,13 +22,14 @@ const noSettings = 'defaults';
 
 /** Returns the entries of `LANEKEEPER_JOBS`. */
 export function formatDeployedJobs(jobs: DeployedJobs): NameMap {
-  return mapValues(jobs, ({ retention, limit, schedules }) => {
+  return mapValues(jobs, ({ retention, limit, schedules, dynamicSchedules }) => {
     const fields = Object.entries({
       retentionDays: retention && retention / days(1),
       limit: limit?.name,
       concurrency: limit?.concurrency,
       intervalMs: limit?.interval,
       schedules: schedules?.join(','),
+      dynamicSchedules,
     }).filter(([, value]) => value !== undefined);
     return fields.map((field) => field.join('=')).join(' ') || noSettings;
   });
@@ -52,21 +53,28 @@ function parseDeployedJob(name: string, text: string): DeployedJob {
     throw unavailable('setting-malformed', message, { facts: { variable } });
   }
 
-  const { retentionDays, limit, concurrency, intervalMs, schedules } = fields;
+  const { retentionDays, limit, concurrency, intervalMs, schedules, dynamicSchedules } = fields;
   const rate = intervalMs && { interval: Number(intervalMs) };
   return {
     ...(retentionDays && { retention: milliseconds(Math.round(Number(retentionDays) * days(1))) }),
     ...(limit && { limit: { name: limit, concurrency: Number(concurrency), ...rate } }),
     ...(schedules && { schedules: schedules.split(',') }),
+    ...(dynamicSchedules && { dynamicSchedules: true }),
   };
 }
 
 function findInvalidField(fields: Fields): string | undefined {
-  const { retentionDays, limit, concurrency, intervalMs, schedules: _, ...others } = fields;
+  const { retentionDays, schedules: _, dynamicSchedules = 'true', ...rest } = fields;
+  const { limit, concurrency, intervalMs, ...others } = rest;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return `there is no setting "${unknown}"`;
+  if (dynamicSchedules !== 'true') return 'dynamicSchedules must be true, or be left out';
   if (retentionDays !== undefined && !isRetention(Number(retentionDays) * days(1)))
     return 'retentionDays must be at least 1';
+  return findInvalidLimit({ limit, concurrency, intervalMs });
+}
+
+function findInvalidLimit({ limit, concurrency, intervalMs }: Fields): string | undefined {
   if ((limit ?? concurrency ?? intervalMs) === undefined) return undefined;
   if (!limit || !/^[1-9]\d*$/.test(concurrency ?? ''))
     return 'a limit needs both limit=NAME and concurrency=N, where N is at least 1';

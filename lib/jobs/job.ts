@@ -79,6 +79,24 @@ export interface JobRequest<In> {
   readonly startAt?: Date;
 }
 
+/** A request to create or replace a dynamic schedule. */
+export interface ScheduleRequest<In> {
+  /**
+   * Your own id for the schedule, with 1 to 512 bytes. All tenants share a job's schedule keys, so include the tenant's
+   * id. The runs of the schedule `acme` get job keys such as `@acme/2026-01-01T01:30:00.000Z`.
+   */
+  readonly key: string;
+  /** A cron expression with five fields, as in {@link ScheduleSettings}. `30 2 * * *` means every day at 02:30. */
+  readonly cron: string;
+  /** The time zone of the `cron` expression, as an IANA name such as `Europe/Berlin`. @default 'UTC' */
+  readonly timeZone?: string | undefined;
+  /**
+   * The input of every run, which is at most 16 KB of JSON that matches the job's `input` schema. A run finds its own
+   * time in `job.scheduledAt`.
+   */
+  readonly input: In;
+}
+
 /** Refuses the argument `Given` at compile time if its `input` has a field that the job's schema doesn't list. */
 export type OnlyListedInput<J extends Job, Given> = OnlyListed<Given, 'input', TypesOf<J>['in']>;
 

@@ -10,7 +10,7 @@ import type { LocalParts } from './assemble.ts';
 import { findCallingSandbox } from './time/test-clock.ts';
 import type { TimeDriver } from './time/time-driver.ts';
 
-/** Creates `local.jobs`. It refuses to submit a job that no worker would run. */
+/** Creates `local.jobs`. It refuses to submit or schedule a job that no worker would run. */
 export function createLocalJobs(parts: LocalParts, driver: TimeDriver | undefined): JobClient {
   const { backend } = parts;
   const jobs = createJobs(backend);
@@ -25,6 +25,7 @@ export function createLocalJobs(parts: LocalParts, driver: TimeDriver | undefine
     ...jobs,
     submit: ifStarted(jobs.submit<Job>),
     submitMany: ifStarted(jobs.submitMany<Job>),
+    schedule: ifStarted(jobs.schedule<Job>),
     wait,
     erase,
   } as JobClient;

@@ -12,7 +12,7 @@ import { countInterval } from '../jobs/tenants/tenant-worker.ts';
 import type { LocalParts, QueueWorker } from './assemble.ts';
 import { QueueMapping } from './compute/queue-mapping.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';
-import { findScheduleDueTime } from './compute/scheduled-rules.ts';
+import { listDueSchedules } from './compute/scheduled-rules.ts';
 import type { LocalPostgres } from './local-postgres.ts';
 
 export function isIdle(parts: LocalParts, postgres?: LocalPostgres): boolean | Promise<boolean> {
@@ -35,9 +35,8 @@ export function* findPendingWork(parts: LocalParts, postgres?: LocalPostgres): G
   yield* postgres?.findPendingWork() ?? [];
   for (const worker of parts.queueWorkers.values()) yield* describePendingMessages(parts, worker);
   yield* findPendingJobs(parts);
-  for (const schedule of parts.schedules)
-    if (findScheduleDueTime(parts, schedule) <= parts.clock.now())
-      yield `schedule ${schedule.id} is due, but its job has not been submitted yet`;
+  for (const subject of listDueSchedules(parts, parts.clock.now()))
+    yield `${subject} is due, but its job has not been submitted yet`;
   // While an injected fault makes the indexes lag, `findPendingJobs` may miss a job that is due.
   if (parts.faults.isDown('index'))
     yield 'the injected outage of "index" has not ended yet, so some jobs may still be due';

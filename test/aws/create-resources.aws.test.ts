@@ -4,7 +4,7 @@ import {
   DynamoDBClient,
 } from '@aws-sdk/client-dynamodb';
 import { describe, expect, it } from 'vitest';
-import { planWakeUpQueue } from '../../lib/plan/topology.ts';
+import { planDelayQueue } from '../../lib/plan/topology.ts';
 import { createResources } from '../../lib/tools/dev/emulator/create-resources.ts';
 import { uniqueName } from './support/queues.ts';
 
@@ -15,7 +15,7 @@ describe('the resources in an emulator', () => {
       endpoint,
       prefix: uniqueName(),
       tables: [],
-      queues: [planWakeUpQueue()],
+      queues: [planDelayQueue('timer')],
       topics: [],
     };
     await createResources(plan);

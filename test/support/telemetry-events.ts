@@ -159,6 +159,7 @@ export const sampleEvents: {
   'timer-ran': { ...several, kind: 'timer-ran' },
   'job-overdue': { ...job, kind: 'job-overdue' },
   'job-not-deployed': { at: job.at, job: job.job, kind: 'job-not-deployed' },
+  'schedules-not-deployed': { at: job.at, jobName: 'export', kind: 'schedules-not-deployed' },
   'wait-repaired': {
     at: testTime(7),
     kind: 'wait-repaired',

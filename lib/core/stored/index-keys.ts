@@ -20,6 +20,7 @@ export type DuePartition =
   | 'blocked'
   | 'clean'
   | 'expire'
+  | `schedule#${string}`
   | `${(typeof unfinishedPartitions)[number]}#${string}`;
 
 /** The partitions in which unfinished jobs can be found by their name, which follows the `#`. */

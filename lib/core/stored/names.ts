@@ -120,6 +120,8 @@ export const targets = {
    * wait is over or because some of its pending work is not done yet.
    */
   wakeUps: 'wake-ups',
+  /** The standard queue of the function `schedules`. Each message is delayed, and names dynamic schedules that are due. */
+  dueSchedules: 'due-schedules',
   /** The queue of a consumer. The command line finds the queue by this name. */
   consumer: (name: string): string => `consumer-${name}`,
   /** The queue of a `defineQueue`. The command line finds the queue by this name too. */

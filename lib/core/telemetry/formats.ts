@@ -65,6 +65,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'engine-late': { level: 'error', unit: 'Count' },
   'job-overdue': { level: 'error', unit: 'Count', dimension: 'job' },
   'job-not-deployed': { level: 'error', unit: 'Count', dimension: 'job' },
+  'schedules-not-deployed': { level: 'error', unit: 'Count' },
   'wait-repaired': { level: 'error', unit: 'Count' },
   'group-blocked': { level: 'error', unit: 'Count', dimension: 'job' },
   'relay-missed': { level: 'warn', unit: 'Count', value: 'count' },

@@ -192,14 +192,14 @@ export interface TelemetryEvents {
    */
   'timer-failed': { subject: string; failure: Failure };
   /**
-   * A schedule has skipped `count` runs. `reason` is `late` if they were older than `catchUp` allows, `overlap` if the
-   * schedule's previous job hadn't finished, `input-invalid` if their input was invalid, or `tenant-closed` if their
-   * tenant wasn't open.
+   * A schedule has skipped `count` runs. `reason` is `late` if they were older than `catchUp` allows, `missed` if a
+   * newer run was due by the end of an outage, `overlap` if the schedule's previous job hadn't finished,
+   * `input-invalid` if their input was invalid, or `tenant-closed` if their tenant wasn't open.
    */
   'scheduled-runs-skipped': {
     schedule: string;
     count: number;
-    reason: 'late' | 'overlap' | 'input-invalid' | 'tenant-closed';
+    reason: 'late' | 'missed' | 'overlap' | 'input-invalid' | 'tenant-closed';
     /** If `reason` is `overlap`, this is how long ago the unfinished job was submitted. */
     jobAge: Duration | undefined;
   };
@@ -218,6 +218,11 @@ export interface TelemetryEvents {
    * Each report stands for all unfinished jobs with that name.
    */
   'job-not-deployed': { job: JobId };
+  /**
+   * A job's dynamic schedules don't run, because the config doesn't list the job, or the job has no `dynamicSchedules`.
+   * Deploy the job with that setting, or remove the schedules with `lanekeeper schedules remove`.
+   */
+  'schedules-not-deployed': { jobName: string };
   /**
    * A group, a limit or a parent job was waiting for a job whose row had been deleted or edited, and can now continue.
    * Look for manual edits of the jobs table.

@@ -1,6 +1,7 @@
 /*
  * Refuses `jobs.submit` inside a PostgreSQL transaction that lanekeeper has opened. The job would be created in DynamoDB
- * immediately, so it could start before the commit, and a rollback wouldn't undo it.
+ * immediately, so it could start before the commit, and a rollback wouldn't undo it. The same holds for
+ * `jobs.schedule` and `jobs.unschedule`.
  *
  * We allow `jobs.notify` and `jobs.cancel`. They tell their caller if the job is missing or has finished, which
  * `postgres.notify` and `postgres.cancel` can't do, so a transaction may need their answers.
@@ -28,14 +29,17 @@ export function runOutsideTransaction<T>(code: () => T): T {
   return getStorage().run(undefined, code);
 }
 
+const submitAdvice =
+  'Use postgres.submit(tx, job, request) for each job, which creates the job only if the transaction commits';
+
 /** @throws Failure `submit-in-transaction` */
-export function requireNoTransaction(method: string): void {
+export function requireNoTransaction(method: string, advice: string = submitAdvice): void {
   if (!getStorage().getStore()?.isOpen) return;
   // We report this mistake as an outage, so that messages and jobs wait until a corrected version is deployed.
   throw makeUncatchable(
     unavailable(
       'submit-in-transaction',
-      `${method} was called inside a PostgreSQL transaction, whose rollback wouldn't undo it. Use postgres.submit(tx, job, request) for each job, which creates the job only if the transaction commits`,
+      `${method} was called inside a PostgreSQL transaction, whose rollback wouldn't undo it. ${advice}`,
     ),
   );
 }

@@ -37,6 +37,7 @@ const contractNames: SettingNames<Omit<Contract, 'output'>> = {
   limit: { key: true, name: true, concurrency: true, rate: { count: true, per: true } },
   debounce: { key: true, version: true, quiet: true, maxWait: true },
   tenant: true,
+  dynamicSchedules: true,
   notifications: true,
 };
 
@@ -61,7 +62,7 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
 
 /** Checks the names of all settings in `defineJob(settings)`, and returns the contract among them. */
 export function extractContract(settings: object): Contract {
-  const { name, input, group, limit, debounce, tenant, notifications } =
+  const { name, input, group, limit, debounce, tenant, dynamicSchedules, notifications } =
     settings as Required<Contract>;
   checkDefinedName(name);
   if ('kind' in settings && settings.kind === 'job')
@@ -76,6 +77,7 @@ export function extractContract(settings: object): Contract {
     limit,
     debounce,
     tenant,
+    dynamicSchedules,
     notifications,
   };
   return checkContract(contract);

@@ -1,4 +1,6 @@
 import type { Duration } from '../../core/time.ts';
+import { toFields } from '../../core/values/fields.ts';
+import { invalidSetting } from './input-functions.ts';
 
 /**
  * The settings of a schedule, which say when a job is submitted and with which input. Each scheduled run is a separate
@@ -58,7 +60,7 @@ interface ScheduleFields<In> {
    * To keep them in order, `queue` puts the runs into the job's `group`. If the job has no `group`, the schedule gets a
    * group of its own.
    *
-   * @default 'skip', but required if `input` is a function
+   * @default 'skip', but required if `input` is a function, and in `allowSchedules`
    */
   readonly overlap?: 'skip' | 'queue';
 }
@@ -71,3 +73,27 @@ type ConstantInput<In> = Readonly<Record<'input', In>>;
 /** A schedule that may compute its input, and must therefore choose its `overlap`. */
 interface ComputedInputNeedsOverlap<In>
   extends Required<Pick<ScheduleFields<In>, 'input' | 'overlap'>> {}
+
+/** The settings of {@link allowSchedules}. They apply to each dynamic schedule of the job separately. */
+export interface DynamicScheduleSettings
+  extends Required<Pick<ScheduleFields<never>, 'overlap'>>,
+    Pick<ScheduleFields<never>, 'catchUp'> {}
+
+/** The result of {@link allowSchedules}, which is the value of a job's setting `dynamicSchedules`. */
+export interface DynamicSchedules extends Required<DynamicScheduleSettings> {
+  /**
+   * The code that saves and reads schedules. Taking it from here keeps the cron library out of other apps' bundles.
+   *
+   * @hidden
+   */
+  readonly '~manager': object;
+}
+
+/** @throws Failure `setting-invalid` */
+export function resolveDynamicSchedules(
+  jobName: string,
+  setting: unknown,
+): DynamicSchedules | undefined {
+  if (setting === undefined || toFields(setting)['~manager']) return setting as DynamicSchedules;
+  throw invalidSetting(jobName, 'dynamicSchedules', 'the result of allowSchedules(…)', setting);
+}

@@ -1,9 +1,11 @@
+import { formatCollectionName } from '../../core/stored/schedule-keys.ts';
 import type { Job } from '../job.ts';
 import { getDefinition, type JobDefinition } from './job-definition.ts';
 
 /**
  * Has an entry for each type of job that can have a tenant. The entry lists the types with the setting `tenant` from
- * which such a job can get its tenant: its own type, or else the types of its possible ancestors.
+ * which such a job can get its tenant: its own type, or else the types of its possible ancestors. If a type's
+ * dynamic schedules have a tenant, they have an entry too, under their collection name.
  */
 export type TenantSources = Readonly<Record<string, readonly string[]>>;
 
@@ -17,7 +19,13 @@ export function findTenantSources(jobs: readonly Job[]): TenantSources {
     const sources = families.filter(({ members }) => members.has(job)).map(({ source }) => source);
     return [job.name, sources] as const;
   });
-  return Object.fromEntries(entries.filter(([, sources]) => sources.length > 0));
+  const ofSchedules = definitions
+    .filter(({ tenant, dynamicSchedules }) => tenant && dynamicSchedules)
+    .map(({ name }) => [formatCollectionName(name), [name]] as const);
+  return Object.fromEntries([
+    ...entries.filter(([, sources]) => sources.length > 0),
+    ...ofSchedules,
+  ]);
 }
 
 /** Returns a job with the jobs that can inherit its tenant. A job can be the child of any job that has it in `uses`. */

@@ -7,9 +7,10 @@
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import { fatal, isFailure } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
-import type { Store } from '../../core/ports/store.ts';
+import type { Store, StoreWrite } from '../../core/ports/store.ts';
 import { parseJobName } from '../../core/stored/job-keys.ts';
-import { tenantJobName } from '../../core/stored/names.ts';
+import { tables, tenantJobName } from '../../core/stored/names.ts';
+import { createScheduleRowId, dynamicRowKey } from '../../core/stored/schedule-keys.ts';
 import { formatIssues, runSchema } from '../../core/values/schema.ts';
 import { getDefinition, type JobDefinition } from '../definition/job-definition.ts';
 import { chooseTenant } from '../definition/tenant-settings.ts';
@@ -22,6 +23,7 @@ import { incarnationIs } from '../fencing.ts';
 import type { Job } from '../job.ts';
 import type { JobRow } from '../row/job-row.ts';
 import { buildTenantFields, readTenantRow } from '../row/tenant-row.ts';
+import { type DynamicRow, isUnchanged } from '../schedules/dynamic-row.ts';
 
 const concurrency = 16;
 
@@ -72,7 +74,7 @@ async function findInFamily(
 
 /** Gives the unassigned jobs their tenants during one run of `lanekeeper reindex`. */
 export class TenantAssignment {
-  /** How many jobs have got their tenant. */
+  /** How many jobs and dynamic schedules have got their tenant. */
   count = 0;
   readonly #backend: Backend;
   readonly #engine: Engine;
@@ -106,7 +108,27 @@ export class TenantAssignment {
     // The write leaves the version alone, so that it doesn't disturb a worker, and holds whatever state the job is in.
     const isUnassigned = { kind: 'absent', field: 'tenant', guard: 'no-tenant' } as const;
     const when = [incarnationIs(job.incarnation), isUnassigned];
-    const write = buildUpdate(job, buildTenantFields(job.id, tenant), when);
+    await this.#save(tenant, buildUpdate(job, buildTenantFields(job.id, tenant), when));
+  }
+
+  /** Does nothing unless the schedule's job has the setting `tenant`, and the schedule was saved without it. */
+  async assignSchedule(row: DynamicRow): Promise<void> {
+    const definition = this.#definitions.get(row.name);
+    if (definition === undefined || row.tenant !== undefined) return;
+    const tenant = await computeTenant(definition, JSON.parse(row.input)).catch((error) => {
+      if (!isFailure(error, 'tenant-invalid')) throw error;
+      this.#problems.push(
+        `no tenant can be erased while schedule ${JSON.stringify(row.key)} of job "${row.name}" has no tenant, which can't be computed: ${error.message}. Save the schedule with a valid input, or remove it with "lanekeeper schedules remove"`,
+      );
+      return undefined;
+    });
+    if (tenant === undefined) return;
+    const rowId = createScheduleRowId(row.name, row.key);
+    const target = { table: tables.jobs, key: dynamicRowKey(rowId), when: [isUnchanged(row)] };
+    await this.#save(tenant, { ...target, kind: 'update', set: buildTenantFields(rowId, tenant) });
+  }
+
+  async #save(tenant: string, write: StoreWrite): Promise<void> {
     if (!(await tryWrites(this.#engine, [write]))) return;
     this.count += 1;
     this.#tenants.add(tenant);

@@ -10,14 +10,23 @@
  * - The *relay*, the Lambda function that reads the table's stream, writes a row when it sees a job with another name.
  *
  * The timer searches for jobs under each name that isn't deployed, and deletes the name's row once none is left.
+ *
+ * Dynamic schedules that nothing will run are found in the same way, under their job's *collection name*, such as
+ * `@report`. That name counts as deployed while the job has the setting `dynamicSchedules`.
  */
 
-import type { JobId } from '../../core/ids.ts';
 import { shuffle } from '../../core/lists.ts';
+import type { DeployedJobs } from '../../core/ports/backend.ts';
 import type { Row, RowChange, Store, StoreCondition } from '../../core/ports/store.ts';
-import { listDueKeys, unfinishedPartitions } from '../../core/stored/index-keys.ts';
+import {
+  type DuePartition,
+  listDueKeys,
+  unfinishedPartitions,
+} from '../../core/stored/index-keys.ts';
 import { jobNameKey, jobNamePartition, parseJobId } from '../../core/stored/job-keys.ts';
 import { dueIndex, tables } from '../../core/stored/names.ts';
+import { formatCollectionName, parseCollectionName } from '../../core/stored/schedule-keys.ts';
+import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant, minutes } from '../../core/time.ts';
 import { type Engine, tryWrites } from '../engine/engine.ts';
 import type { ReconcileContext } from '../engine/reconcile-context.ts';
@@ -48,12 +57,19 @@ export async function reportUndeployedJobs(run: ReconcileContext): Promise<void>
   try {
     const rows = await readJobNames(run.store);
     await noteDeployedNames(run, rows);
-    const missing = rows.filter(({ name }) => !Object.hasOwn(run.deployed, name));
+    const deployedNames = listDeployedNames(run.deployed);
+    const missing = rows.filter(({ name }) => !deployedNames.includes(name));
     for (const row of shuffle(missing, run.random).slice(0, maxNamesPerRun))
       if (run.hasTimeLeft()) await checkMissingName(run, row);
   } catch (error) {
     reportFailedTimerWork(run, jobNamePartition, error);
   }
+}
+
+function listDeployedNames(deployed: DeployedJobs): readonly string[] {
+  return Object.entries(deployed).flatMap(([name, { dynamicSchedules }]) =>
+    dynamicSchedules ? [name, formatCollectionName(name)] : [name],
+  );
 }
 
 /** Reads all name rows, in the order of their names. */
@@ -74,7 +90,7 @@ function parseNameRow({ sk, notedAt, missingSince }: Row): NameRow {
 async function noteDeployedNames(run: ReconcileContext, rows: readonly NameRow[]): Promise<void> {
   const upToDate = rows.filter(({ missingSince }) => missingSince === undefined);
   const known = new Set(upToDate.map(({ name }) => name));
-  for (const name of Object.keys(run.deployed))
+  for (const name of listDeployedNames(run.deployed))
     if (!known.has(name) && run.hasTimeLeft())
       await writeNameRow(run, name, {
         kind: 'update',
@@ -91,8 +107,8 @@ async function checkMissingName(engine: Engine, row: NameRow): Promise<void> {
     return;
   }
   if (elapsed(missingSince, now) < deploymentGrace) return;
-  const job = await findUnfinishedJob(engine.store, name);
-  if (job !== undefined) return engine.observe({ kind: 'job-not-deployed', at: now, job });
+  const report = await findStrandedWork(engine.store, name, now);
+  if (report !== undefined) return engine.observe(report);
   // A job that has just been noted may not be in the index yet. The condition protects one that is noted after our read.
   if (elapsed(notedAt, now) >= deploymentGrace)
     await writeNameRow(engine, name, { kind: 'delete' }, [
@@ -100,15 +116,40 @@ async function checkMissingName(engine: Engine, row: NameRow): Promise<void> {
     ]);
 }
 
-/** Returns any job with this name that is queued, running or waiting. */
-async function findUnfinishedJob(store: Store, name: string): Promise<JobId | undefined> {
+/** Returns the report for any dynamic schedule, or any queued, running or waiting job, that has this name. */
+async function findStrandedWork(
+  store: Store,
+  name: string,
+  at: Instant,
+): Promise<TelemetryEvent | undefined> {
+  const jobName = parseCollectionName(name);
+  if (jobName !== undefined) {
+    const entry = await findDueEntry(store, `schedule#${jobName}`);
+    return entry && { kind: 'schedules-not-deployed', at, jobName };
+  }
   for (const partition of unfinishedPartitions) {
-    const readFirst = (pk: string) =>
-      Array.fromAsync(store.query(tables.jobs, { index: dueIndex.index, pk, limit: 1 }));
-    const [first] = (await Promise.all(listDueKeys(`${partition}#${name}`).map(readFirst))).flat();
-    if (first !== undefined) return parseJobId(first);
+    const entry = await findDueEntry(store, `${partition}#${name}`);
+    if (entry !== undefined) return { kind: 'job-not-deployed', at, job: parseJobId(entry) };
   }
   return undefined;
+}
+
+async function findDueEntry(store: Store, partition: DuePartition): Promise<Row | undefined> {
+  const readFirst = (pk: string) =>
+    Array.fromAsync(store.query(tables.jobs, { index: dueIndex.index, pk, limit: 1 }));
+  return (await Promise.all(listDueKeys(partition).map(readFirst))).flat()[0];
+}
+
+/** Makes the timer search for the schedules of those jobs that don't allow any. It reports errors. */
+export async function noteUndeployedSchedules(
+  engine: Engine,
+  jobNames: readonly string[],
+): Promise<void> {
+  for (const name of new Set(jobNames))
+    if (!engine.deployed[name]?.dynamicSchedules)
+      await noteJobName(engine, formatCollectionName(name)).catch((error) =>
+        reportFailedTimerWork(engine, jobNamePartition, error),
+      );
 }
 
 /** Makes the timer search for unfinished jobs with this name. */

@@ -11,7 +11,7 @@
 
 import type { RetryLaterAnswer } from '../../batch/answers.ts';
 import { type Failure, fatal } from '../../core/failures/failure.ts';
-import { parseJobId } from '../../core/stored/job-keys.ts';
+import { isJobRow, parseJobId } from '../../core/stored/job-keys.ts';
 import { shards, tenantJobName } from '../../core/stored/names.ts';
 import {
   add,
@@ -168,7 +168,7 @@ async function countRemainingJobs(
 async function failIfOverdue(run: ActionRun, row: BusyTenant): Promise<void> {
   if (run.engine.clock.now() < addDuration(row.action.startedAt, longestErasure)) return;
   const pages = shards.map((shard) => readEntries(run, { shard }, maxNamedJobs));
-  const ids = (await Promise.all(pages)).flat().map(parseJobId);
+  const ids = (await Promise.all(pages)).flat().filter(isJobRow).map(parseJobId);
   if (ids.length === 0) return;
   throw await giveUp(
     run,
@@ -178,7 +178,7 @@ async function failIfOverdue(run: ActionRun, row: BusyTenant): Promise<void> {
 }
 
 function describeUnassigned(ids: readonly string[]): string {
-  return `some jobs were stored without a tenant, such as ${nameJobs(ids)}, and may belong to this one. Deploy the setting "tenant" to all code that submits them, and run "lanekeeper reindex", which gives them their tenants.`;
+  return `some jobs or schedules were stored without a tenant, such as ${nameJobs(ids)}, and may belong to this one. Deploy the setting "tenant" to all code that creates them, and run "lanekeeper reindex", which gives them their tenants.`;
 }
 
 const nameJobs = (ids: readonly string[]): string => ids.slice(0, maxNamedJobs).join(', ');

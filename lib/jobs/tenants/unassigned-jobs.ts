@@ -4,27 +4,30 @@
  *
  * We read each job of the relevant types, oldest first, through the index `list`. A *bookmark* for each type and shard
  * records how far we have come. All tenants share the bookmarks, so each job is read once, and not once for each erasure.
+ *
+ * Dynamic schedules are in that index too, and are searched like one more type of job.
  */
 
 import { forEachConcurrently } from '../../core/concurrency.ts';
-import type { JobId } from '../../core/ids.ts';
-import type { Row, StoreCondition } from '../../core/ports/store.ts';
+import type { Row, Store, StoreCondition } from '../../core/ports/store.ts';
 import { formatListKey } from '../../core/stored/index-keys.ts';
 import { parseJobId, type RowKey } from '../../core/stored/job-keys.ts';
 import { listIndex, shards, tables } from '../../core/stored/names.ts';
+import { isDynamicScheduleRow, parseScheduleRowId } from '../../core/stored/schedule-keys.ts';
 import { bookmarkKey } from '../../core/stored/tenant-keys.ts';
-import { days } from '../../core/time.ts';
+import { days, type Instant } from '../../core/time.ts';
 import type { TenantSources } from '../definition/tenant-sources.ts';
 import { tryWrites } from '../engine/engine.ts';
 import { readWellFormedJob } from '../engine/malformed-rows.ts';
 import { findTenantSource } from '../maintenance/assign-tenants.ts';
+import { readDynamicRow } from '../schedules/dynamic-row.ts';
 import type { ActionRun } from './action-run.ts';
 
 export type Search =
   | { readonly kind: 'none' }
   /** The attempt has run out of time. The bookmarks let the next one continue. */
   | { readonly kind: 'paused' }
-  | { readonly kind: 'found'; readonly ids: readonly JobId[] };
+  | { readonly kind: 'found'; readonly ids: readonly string[] };
 
 /** How long an index may take to show a job. A bookmark stays this far behind, so that it never passes a hidden job. */
 export const longestIndexLag = days(1);
@@ -73,16 +76,35 @@ async function searchShard(run: ActionRun, { name, sources, shard }: Shard): Pro
 /** Returns the unassigned jobs of a page, and in `passed` its first entries, which are old enough for the bookmark. */
 async function readJobs({ engine }: ActionRun, entries: readonly Row[], sources: Shard['sources']) {
   const cutoff = engine.clock.now() - longestIndexLag;
-  const unassigned: JobId[] = [];
+  const unassigned: string[] = [];
   let firstNew = entries.length;
   await forEachConcurrently(entries.entries(), concurrencyPerShard, async ([index, entry]) => {
-    const job = await readWellFormedJob(engine.store, parseJobId(entry));
-    if (job === undefined || job.incarnation !== entry['incarnation']) return;
-    if (job.submittedAt > cutoff) firstNew = Math.min(firstNew, index);
-    const source = await findTenantSource(engine.store, job, (name) => sources.includes(name));
-    if (source !== undefined && source.kind !== 'unknown') unassigned.push(job.id);
+    const inspect = isDynamicScheduleRow(entry) ? inspectSchedule : inspectJob;
+    const found = await inspect(engine.store, entry, sources);
+    if (found === undefined) return;
+    if (found.storedAt > cutoff) firstNew = Math.min(firstNew, index);
+    if (found.isUnassigned) unassigned.push(found.id);
   });
   return { unassigned, passed: entries.slice(0, firstNew) };
+}
+
+/** What an entry stands for, or `undefined` if the entry is out of date. */
+type Finding =
+  { readonly id: string; readonly storedAt: Instant; readonly isUnassigned: boolean } | undefined;
+
+async function inspectJob(store: Store, entry: Row, sources: Shard['sources']): Promise<Finding> {
+  const job = await readWellFormedJob(store, parseJobId(entry));
+  if (job === undefined || job.incarnation !== entry['incarnation']) return undefined;
+  const source = await findTenantSource(store, job, (name) => sources.includes(name));
+  const isUnassigned = source !== undefined && source.kind !== 'unknown';
+  return { id: job.id, storedAt: job.submittedAt, isUnassigned };
+}
+
+async function inspectSchedule(store: Store, entry: Row): Promise<Finding> {
+  const rowId = parseScheduleRowId(entry);
+  const row = await readDynamicRow(store, rowId);
+  if (row === undefined) return undefined;
+  return { id: `schedule ${rowId}`, storedAt: row.savedAt, isUnassigned: row.tenant === undefined };
 }
 
 /** Several erasures can move a bookmark at the same time. The condition lets it move only forwards. */

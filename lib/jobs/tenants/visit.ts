@@ -1,11 +1,13 @@
 /*
  * What a pass (pass.ts) does to one job of a closed tenant. It cancels a job that is unfinished or blocks its group. For
- * an erasure, it also *marks* the job, after which the cleanup function deletes it.
+ * an erasure, it also *marks* the job, after which the cleanup function deletes it. An erasure removes a dynamic
+ * schedule immediately.
  */
 
 import { isFailure } from '../../core/failures/failure.ts';
 import type { Row } from '../../core/ports/store.ts';
 import { parseJobId } from '../../core/stored/job-keys.ts';
+import { isDynamicScheduleRow, parseScheduleRowId } from '../../core/stored/schedule-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import { listNeededKeys } from '../candidates.ts';
 import { decideCancel } from '../client/decide-cancel.ts';
@@ -21,6 +23,7 @@ import { unchangedConditions } from '../fencing.ts';
 import { awaitsOperator, type ChangedFields, isActive, type JobRow } from '../row/job-row.ts';
 import { listStepsWithAwaitedChildren } from '../row/records.ts';
 import { type BusyTenant, closureReason, getClosure } from '../row/tenant-row.ts';
+import { type DynamicRow, removeSchedule } from '../schedules/dynamic-row.ts';
 import { keepsNotifications } from '../steps/waits/waits.ts';
 import { newOrphans } from '../transitions.ts';
 import type { ActionRun } from './action-run.ts';
@@ -38,6 +41,7 @@ export interface Visit {
 }
 
 export async function visitEntry(run: ActionRun, row: BusyTenant, entry: Row): Promise<Visit> {
+  if (isDynamicScheduleRow(entry)) return visitSchedule(run, row, entry);
   // The hourly passes of an erasure only count the marked jobs, so they don't need their rows.
   if (row.action.isQuiet && entry['closure'] === 'erase') return { isFound: true };
   try {
@@ -50,6 +54,15 @@ export async function visitEntry(run: ActionRun, row: BusyTenant, entry: Row): P
     if (isFailure(error, 'row-malformed')) return { isFound: true };
     throw error;
   }
+}
+
+/** A closed tenant keeps its schedules, whose runs are skipped. */
+async function visitSchedule(run: ActionRun, row: BusyTenant, entry: Row): Promise<Visit> {
+  if (getClosure(row) === 'close') return {};
+  // The index can lag, so the schedule may have been saved for another tenant by now.
+  const isOfTenant = (schedule?: DynamicRow) => schedule?.tenant === run.tenant;
+  await removeSchedule(run.engine, parseScheduleRowId(entry), isOfTenant);
+  return { wasChanged: true };
 }
 
 function decideVisit(run: ActionRun, job: JobRow, row: BusyTenant, now: Instant): Decision<Visit> {

@@ -27,7 +27,7 @@ import type { MemoryQueue } from '../../../local/sqs/fifo-queue.ts';
 import { createMemoryQueueAdmin } from '../../../local/sqs/memory-queue-admin.ts';
 import { MemoryQueues } from '../../../local/sqs/memory-queues.ts';
 import { createMemorySender, createMemoryVisibility } from '../../../local/sqs/sender.ts';
-import { planQueue, planWakeUpQueue, type Topology } from '../../../plan/topology.ts';
+import { planDelayQueue, planQueue, type Topology } from '../../../plan/topology.ts';
 import { formatError } from '../../operations/format.ts';
 import type { Resources } from '../emulator/create-resources.ts';
 import type { DevEvent } from '../events.ts';
@@ -98,7 +98,7 @@ export class MemoryServices implements Services, Disposable {
       readStream: (reader) => this.#readStream(reader),
       // Opens the queue whose delayed messages tell the timer that a job's short wait has ended.
       openWakeUps: async (signal) =>
-        createWaitingReceiver(this.#sqs.open(planWakeUpQueue()), signal),
+        createWaitingReceiver(this.#sqs.open(planDelayQueue('timer')), signal),
     };
   }
 
