@@ -53,6 +53,8 @@ describe('a monitored function', () => {
     ['outbox-dropped', { job, call: 'cancel' }, []],
     ['outbox-dropped', { job, call: 'submit', failure: permanent('tenant-closed', 'no') }, []],
     ['scheduled-runs-skipped', { schedule: 'copy-all/daily', reason: 'tenant-closed' }, []],
+    ['scheduled-runs-skipped', { reason: 'missed' }, []],
+    ['scheduled-runs-skipped', { schedule: 'copy/@a\nb', reason: 'late' }, ['faults shop copy 1']],
     ['call-refused', { failure: fatal('input-invalid', '') }, ['faults shop own 1']],
     ['call-refused', { failure: fatal('job-notified', '') }, []],
     ['call-refused', { failure: fatal('submit-in-transaction', '') }, []],

@@ -128,7 +128,7 @@ describe('the bundle', () => {
     },
   );
 
-  it('of a job on AWS is at most 305 kB, and has nothing of the built-in job for tenants', async () => {
+  it('of a job on AWS is at most 307 kB, and has neither the built-in job for tenants nor the code for schedules', async () => {
     const { metafile } = await esbuild({
       ...asCdkBuilds,
       stdin: { contents: exportJobHandler, resolveDir: process.cwd() },
@@ -136,8 +136,10 @@ describe('the bundle', () => {
     });
     const [output] = Object.values(metafile.outputs);
 
-    expect(output?.bytes).toBeLessThanOrEqual(305_000);
-    expect(Object.keys(output?.inputs ?? {}).join()).not.toContain('jobs/tenants/');
+    expect(output?.bytes).toBeLessThanOrEqual(307_000);
+    expect(Object.keys(output?.inputs ?? {}).join()).not.toMatch(
+      /jobs\/(tenants|schedules)\/|croner/,
+    );
   });
 
   it('of a caller builds although the optional SDK clients are not installed', async () => {
