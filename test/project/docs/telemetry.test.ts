@@ -66,6 +66,7 @@ const sections: readonly Section[] = [
       'scheduled-runs-skipped',
       'job-overdue',
       'job-not-deployed',
+      'schedules-not-deployed',
     ],
   },
   {
