@@ -39,7 +39,7 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics } from '@aws-lambda-powertools/metrics';
 import { combineObservers, correlationReplacer, getCorrelation, logObserver, metricsObserver } from 'lanekeeper/telemetry';
 import { tracingObserver } from 'lanekeeper/opentelemetry';
-const { createJobs, defineJob, fifoHandler, tenantAction } = lk;
+const { allowSchedules, createJobs, defineJob, fifoHandler, hours, tenantAction } = lk;
 const { deltaProjection, defineConsumer, httpFailure, snapshotProjection, streamHandler } = lk;
 declare const createHandler: typeof import('lanekeeper/aws').createHandler;
 declare const backend: lk.Backend;
