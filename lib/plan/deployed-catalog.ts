@@ -75,10 +75,11 @@ async function inferJobs(backend: Backend, env: EnvironmentVariables, addresses:
   return names.map((name) => inferJob(name, deployed?.[name]));
 }
 
-function inferJob(name: string, { limit }: DeployedJob = {}): CatalogJob {
+function inferJob(name: string, { limit, dynamicSchedules }: DeployedJob = {}): CatalogJob {
   const interval = limit?.interval as Duration | undefined;
   // `LANEKEEPER_JOBS` doesn't say whether a limit applies separately to each key, so we assume that it does.
-  return { name, limit: limit && { ...limit, interval, hasKey: true }, notifications: [] };
+  const job = { name, limit: limit && { ...limit, interval, hasKey: true }, notifications: [] };
+  return dynamicSchedules ? { ...job, dynamicSchedules } : job;
 }
 
 /**
@@ -101,7 +102,12 @@ function listQueues(addresses: NameMap, jobs: readonly CatalogJob[], logGroups: 
 
 /** Whether the target is a queue that a job, a consumer or a handler reads. */
 function isReadQueue(target: string, address: string): boolean {
-  const others: readonly string[] = [targets.events, targets.wakeUps, targets.deadLetters];
+  const others: readonly string[] = [
+    targets.events,
+    targets.wakeUps,
+    targets.dueSchedules,
+    targets.deadLetters,
+  ];
   if (others.includes(target) || target.startsWith(targets.outbox(''))) return false;
   // A queue's address is a URL or an SQS ARN. This rules out topics and event buses.
   return /^(https?:|arn:[\w-]+:sqs:)/.test(address);
