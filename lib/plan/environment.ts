@@ -11,6 +11,7 @@ import { tables, targets } from '../core/stored/names.ts';
 import type { Targets } from './access/statements.ts';
 import { listTopicTargets } from './built-ins.ts';
 import type { Plan } from './plan.ts';
+import { hasDueSchedulesQueue } from './topology.ts';
 
 export const sourceMapEnvironment = { NODE_OPTIONS: '--enable-source-maps' } as const;
 
@@ -38,10 +39,8 @@ export function formatEnvironment(
  * Each key is the logical name of a queue, such as `job-invoice`. The exception is the key `relay`, for the built-in
  * function that reads the DynamoDB stream.
  */
-export function listMappings(
-  { workers, builtIns }: Plan,
-  getMappingId: (functionId: string) => string,
-): NameMap {
+export function listMappings(plan: Plan, getMappingId: (functionId: string) => string): NameMap {
+  const { workers, builtIns } = plan;
   const ofWorkers = workers.map(({ id, runOn }) => [
     id,
     // Containers poll their queue themselves, so they get a marker instead of an id.
@@ -51,6 +50,7 @@ export function listMappings(
     ...Object.fromEntries(ofWorkers),
     ...(builtIns.relay && { relay: getMappingId(builtIns.relay.id) }),
     ...(builtIns.timer && { [targets.wakeUps]: getMappingId(builtIns.timer.id) }),
+    ...(hasDueSchedulesQueue(plan) && { [targets.dueSchedules]: getMappingId('schedules') }),
   };
 }
 

@@ -34,7 +34,11 @@ import {
 } from '../../lib/infra/index.ts';
 import type { Usable } from '../../lib/jobs/tables/uses.ts';
 import { describeConfig } from '../../lib/plan/config/describe-config.ts';
-import type { Project, WorkerDescription } from '../../lib/plan/config/project.ts';
+import {
+  isScheduled,
+  type Project,
+  type WorkerDescription,
+} from '../../lib/plan/config/project.ts';
 
 type JobOptions = Omit<JobSettings<string, null, null, void, Usable>, 'name' | 'input' | 'run'>;
 
@@ -147,7 +151,7 @@ export function createLanekeeper(
 export function toProject(config: Config, getEntry = (_: WorkerDescription) => entry): Project {
   const description = describeConfig(config);
   const entries = description.workers.map((worker) => [worker.name, getEntry(worker)]);
-  const schedulesEntry = description.jobs.some((job) => job.hasSchedules) ? entry : undefined;
+  const schedulesEntry = description.jobs.some(isScheduled) ? entry : undefined;
   return {
     ...description,
     file: 'lanekeeper.config.ts',

@@ -5,7 +5,14 @@
 
 import { listIndex, tables, tenantIndex, tenantJobName } from '../../core/stored/names.ts';
 import { bookmarkPartition, tenantPartition } from '../../core/stored/tenant-keys.ts';
-import { allJobRows, allowJobRows, anyHash, listJobRows, tenantRows } from './job-access.ts';
+import {
+  allJobRows,
+  allowJobRows,
+  anyHash,
+  listJobRows,
+  scheduleRows,
+  tenantRows,
+} from './job-access.ts';
 import { allowIndexes, allowTable, type Statement } from './statements.ts';
 
 /**
@@ -28,7 +35,9 @@ export function allowTenantActions(): Statement[] {
   return [
     ...allowJobRows(allJobRows),
     { ...allowTable(tables.jobs, ['put', 'update', 'delete']), conditions },
-    // An erasure looks for jobs that were stored without their tenant (jobs/tenants/unassigned-jobs.ts).
+    // An erasure removes the tenant's dynamic schedules, even those of a job that no longer has the setting.
+    allowTable(tables.jobs, ['read', 'update'], scheduleRows),
+    // An erasure looks for jobs and schedules that were stored without their tenant (jobs/tenants/unassigned-jobs.ts).
     allowIndexes(tables.jobs, [listIndex]),
     allowTable(tables.jobs, ['read', 'put'], [bookmarkPartition(anyHash)]),
   ];

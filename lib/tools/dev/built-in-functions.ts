@@ -9,10 +9,12 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import type { Context } from 'aws-lambda';
+import type { Context, SQSRecord } from 'aws-lambda';
 import { onAbort } from '../../core/invocation/on-abort.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
-import type { Backend } from '../../core/ports/backend.ts';
+import { type Backend, overrideBackend } from '../../core/ports/backend.ts';
+import type { Sender } from '../../core/ports/sender.ts';
+import { targets } from '../../core/stored/names.ts';
 import { addDuration, type Duration, elapsed, minutes, seconds, zero } from '../../core/time.ts';
 import { jobDurations } from '../../jobs/constants.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -85,10 +87,33 @@ export function runSchedules(
   backend: Backend,
   jobs: readonly Job[],
 ): Promise<void> {
+  const dueMessages: string[] = [];
+  const sender = collectDueSchedules(backend.sender, dueMessages);
   // By default, an invocation stays alive to wait for the runs that become due in about the next minute, which would
   // hold up a reload. With `lookAhead: zero`, it submits only the runs that are already due, and returns.
-  const handler = scheduleHandler(backend, { jobs, lookAhead: zero });
-  return invokeRepeatedly(settings, 'schedules', seconds(1), (context) => handler({}, context));
+  const handler = scheduleHandler(overrideBackend(backend, { sender }), { jobs, lookAhead: zero });
+  return invokeRepeatedly(settings, 'schedules', seconds(1), async (context) => {
+    await handler({}, context);
+    for (const body of dueMessages.splice(0))
+      if (!settings.signal.aborted) await handler({ Records: [{ body } as SQSRecord] }, context);
+  });
+}
+
+/**
+ * Returns a sender that puts the messages about due dynamic schedules into `bodies` instead of their queue. It drops the
+ * delayed ones, because each invocation looks a minute ahead, and so 60 invocations in a row would send the same message.
+ */
+function collectDueSchedules(sender: Sender, bodies: string[]): Sender {
+  return {
+    knows: (target) => target === targets.dueSchedules || sender.knows(target),
+    async send(target, messages, scope) {
+      if (target !== targets.dueSchedules) return sender.send(target, messages, scope);
+      bodies.push(...messages.filter(({ delay }) => !delay).map(({ body }) => body));
+      return messages.map(() => ({ kind: 'sent' }));
+    },
+    countMessages: async (target) =>
+      target === targets.dueSchedules ? 0 : sender.countMessages(target),
+  };
 }
 
 /**

@@ -15,6 +15,7 @@ import pLimit from 'p-limit';
 import { isFailure, unavailable } from '../../core/failures/failure.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import { environmentVariables } from '../../core/resources/environment.ts';
+import { formatCollectionName } from '../../core/stored/schedule-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import { createEngine } from '../../jobs/engine/create-engine.ts';
 import { noteJobName } from '../../jobs/outbox/undeployed-jobs.ts';
@@ -217,10 +218,13 @@ export class DevServer implements AsyncDisposable {
     const deployment = await services.deploy(plan);
     signal.throwIfAborted();
     this.#newestDeployment = deployment;
-    // The console finds the jobs of a removed definition by these notes. The timer writes them too, but only once a
-    // minute, and a developer can add and remove a definition in less time.
+    // The console finds the jobs and schedules of a removed definition by these notes. The timer writes them too, but
+    // only once a minute, and a developer can add and remove a definition in less time.
     const engine = createEngine(deployment.backend);
-    await Promise.all(Object.keys(plan.deployedJobs).map((name) => noteJobName(engine, name)));
+    const names = plan.jobs.flatMap(({ name, hasDynamicSchedules }) =>
+      hasDynamicSchedules ? [name, formatCollectionName(name)] : [name],
+    );
+    await Promise.all(names.map((name) => noteJobName(engine, name)));
 
     const getDeployment = () => this.#newestDeployment;
     if (plan.jobs.length > 0)

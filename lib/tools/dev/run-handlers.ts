@@ -20,9 +20,9 @@ import { sqsMaximum } from '../../core/resources/queue-limits.ts';
 import { durations } from '../../core/resources/timeouts-and-sizes.ts';
 import { targets } from '../../core/stored/names.ts';
 import { add, multiply } from '../../core/time.ts';
-import { listSchedules } from '../../jobs/schedules/schedule.ts';
 import type { Config } from '../../plan/config/config.ts';
 import { findDefinition, isWrapped } from '../../plan/config/describe-config.ts';
+import { isScheduled } from '../../plan/config/project.ts';
 import { hasWorker, type PlannedQueue, type Topology } from '../../plan/topology.ts';
 import { postgresRelayHandler } from '../../postgres/relay.ts';
 import { Waker } from '../../postgres/waker.ts';
@@ -83,7 +83,7 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
 function startPeriodicWork(settings: HandlerSettings, backend: Backend): readonly Promise<void>[] {
   const { jobs = [], postgres } = settings.config;
   const loops: Promise<void>[] = [];
-  if (listSchedules(jobs).length > 0) loops.push(runSchedules(settings, backend, jobs));
+  if (settings.plan.jobs.some(isScheduled)) loops.push(runSchedules(settings, backend, jobs));
   if (postgres) {
     const wakeRelay = () => new Waker(() => ({ backend })).wake();
     loops.push(invokeRepeatedly(settings, postgres.name, postgres.interval, wakeRelay));

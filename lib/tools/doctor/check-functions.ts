@@ -121,21 +121,29 @@ export async function checkConcurrency(
   return [{ level: 'warning', code: 'concurrency-quota-low', message, repair: [call] }];
 }
 
-/** Checks that an enabled rule starts the timer. */
-export async function checkTimerRule(
+const timerOutage = {
+  subject: 'the timer',
+  consequence:
+    'so jobs never continue after long waits, and nothing recovers the jobs and events that get stuck after a failure',
+};
+const schedulesOutage = { subject: 'the function "schedules"', consequence: 'so no schedule runs' };
+
+/** Checks that an enabled rule starts the timer or the function `schedules`. */
+export async function checkRule(
   { config, access }: DoctorContext,
-  timer: Resource,
+  handler: Resource,
 ): Promise<readonly Finding[]> {
   const sdk = await importEventBridge();
-  const consequence =
-    'so jobs never continue after long waits, and nothing recovers the jobs and events that get stuck after a failure';
+  const { subject, consequence } = handler.names.includes(targets.wakeUps)
+    ? timerOutage
+    : schedulesOutage;
   const client = new sdk.EventBridgeClient(config);
-  const { RuleNames = [] } = await access(timer, 'events:ListRuleNamesByTarget', () =>
-    client.send(new sdk.ListRuleNamesByTargetCommand({ TargetArn: timer.id })),
+  const { RuleNames = [] } = await access(handler, 'events:ListRuleNamesByTarget', () =>
+    client.send(new sdk.ListRuleNamesByTargetCommand({ TargetArn: handler.id })),
   );
   if (RuleNames.length === 0) {
     const problem = `has no EventBridge rule that starts it, ${consequence}. Create an EventBridge rule with the schedule rate(1 minute). As the rule's targets, add the function "timer" and, if a job has schedules, the function "schedules". Allow the rule to invoke each of them`;
-    return [createFinding(timer, 'rule-missing', problem)];
+    return [createFinding(handler, 'rule-missing', problem)];
   }
   const findings: Finding[] = [];
   for (const Name of RuleNames) {
@@ -145,7 +153,7 @@ export async function checkTimerRule(
     );
     if (State !== 'DISABLED') return [];
     const call = formatAwsCall('events enable-rule', { name: Name });
-    const problem = `is disabled and doesn't start the timer, ${consequence}. Enable it`;
+    const problem = `is disabled and doesn't start ${subject}, ${consequence}. Enable it`;
     findings.push({ ...createFinding(rule, 'rule-disabled', problem), repair: [call] });
   }
   return findings;

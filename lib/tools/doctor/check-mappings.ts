@@ -15,17 +15,12 @@ import { sqsMaximum, visibilityTimeoutFactor } from '../../core/resources/queue-
 import type { QueueReader } from '../../core/resources/queue-rules.ts';
 import { tables, targets } from '../../core/stored/names.ts';
 import { type Duration, seconds, zero } from '../../core/time.ts';
-import {
-  checkConcurrency,
-  checkRecursion,
-  checkTimerRule,
-  readFunction,
-} from './check-functions.ts';
+import { checkConcurrency, checkRecursion, checkRule, readFunction } from './check-functions.ts';
 import { checkAddedMappings } from './check-statement.ts';
 import { checkSubscriptions } from './check-subscriptions.ts';
 import type { DoctorContext } from './context.ts';
 import { collectFindings, type Finding, type Resource } from './finding.ts';
-import { checkMappingSettings, isQueueMapping } from './mapping-rules.ts';
+import { checkMappingSettings, isDelayQueue, isQueueMapping } from './mapping-rules.ts';
 import { checkDeadLetterQueue, checkSourceQueue, type HandlerSettings } from './queue-rules.ts';
 
 /** Checks each event source mapping with its queue and its function, and the queues that containers read. */
@@ -45,10 +40,9 @@ export async function checkMappings(context: DoctorContext): Promise<readonly Fi
     const handler: Resource = { kind: 'function', id: mapping.FunctionArn ?? '', names: [name] };
     if (name.startsWith(targets.consumer(''))) consumerQueues.push(queue);
     queueConcurrency += mapping.ScalingConfig?.MaximumConcurrency ?? 0;
-    // The queue `wakeUps` triggers the timer, our built-in function that wakes waiting jobs.
-    const isTimer = name === targets.wakeUps;
+    const runsEveryMinute = isDelayQueue(name);
     const queueChecks: Promise<readonly Finding[]>[] = [];
-    if (isQueueMapping(mapping) && !isTimer) {
+    if (isQueueMapping(mapping) && !runsEveryMinute) {
       queueHandlers.push(handler);
       queueChecks.push(checkFunctionQueue(context, lambda, { queue, handler }));
     }
@@ -59,7 +53,7 @@ export async function checkMappings(context: DoctorContext): Promise<readonly Fi
       // or may not have installed the SDK client for EventBridge.
       ...(await collectFindings(
         [
-          ...(isTimer ? [checkTimerRule(context, handler)] : []),
+          ...(runsEveryMinute ? [checkRule(context, handler)] : []),
           checkRecursion(context, lambda, handler),
         ],
         'warning',

@@ -50,15 +50,19 @@ export function isQueueMapping({ EventSourceArn = '' }: MappingSettings): boolea
   return EventSourceArn.split(':')[2] === 'sqs';
 }
 
+/** Whether this is the queue of the timer or of the function `schedules`, which both also run every minute. */
+export function isDelayQueue(name: string): boolean {
+  return name === targets.wakeUps || name === targets.dueSchedules;
+}
+
 function findQueueMappingErrors(mapping: MappingSettings, { names }: Resource): Problems {
   const { FunctionResponseTypes = [] } = mapping;
   const filters = getFilterPatterns(mapping);
-  const isTimerQueue = names.includes(targets.wakeUps);
   return {
-    // The timer doesn't need partial responses, because it never reports a failed message. Its messages only make it
-    // look at a job sooner. If one is lost, a regular run of the timer finds the job in an index of the table.
+    // The timer and the function `schedules` don't need partial responses, because they never report a failed message.
+    // If one of their messages is lost, a regular run finds the job or the schedule in an index of the table.
     'mapping-partial-responses-off':
-      !isTimerQueue &&
+      !names.some(isDelayQueue) &&
       !FunctionResponseTypes.includes('ReportBatchItemFailures') &&
       `has the response types [${FunctionResponseTypes.join(', ')}], so Lambda treats failed records as processed. Set them to [ReportBatchItemFailures]`,
     'mapping-filter':

@@ -14,6 +14,7 @@ import {
 } from '../../../lib/plan/access/statements.ts';
 import type { Config } from '../../../lib/plan/config/config.ts';
 import { describeDefinitions } from '../../../lib/plan/config/describe-config.ts';
+import { isScheduled } from '../../../lib/plan/config/project.ts';
 import { addTenantWorker } from '../../../lib/plan/config/tenants.ts';
 import { createPlan, type PlannedFunction, type PlanSettings } from '../../../lib/plan/plan.ts';
 import type { AccessRequest } from './iam.ts';
@@ -29,12 +30,13 @@ export type Roles = Readonly<Record<string, Role | undefined>>;
 
 export function planRoles(config: Config, settings?: PlanSettings): Roles {
   const description = describeDefinitions(addTenantWorker(config));
-  const schedulesEntry = description.jobs.some((job) => job.hasSchedules) ? 'entry' : undefined;
+  const schedulesEntry = description.jobs.some(isScheduled) ? 'entry' : undefined;
   const project = { ...description, file: '', entries: {}, handWritten: [], schedulesEntry };
   const { workers, builtIns } = createPlan(project, settings);
   return {
     ...builtIns,
     [targets.wakeUps]: builtIns.timer,
+    [targets.dueSchedules]: builtIns.schedules,
     ...Object.fromEntries(workers.map((worker) => [toFunctionName(worker.localName), worker])),
   };
 }
