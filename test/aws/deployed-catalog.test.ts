@@ -6,6 +6,7 @@ const url = (name: string) => `https://sqs.eu-west-1.amazonaws.com/123456789012/
 const LANEKEEPER_TARGETS = JSON.stringify({
   events: 'arn:aws:sns:eu-west-1:123456789012:events.fifo',
   'wake-ups': url('wake-ups'),
+  'due-schedules': url('due-schedules'),
   'job-welcome': url('a.fifo'),
   'job-mails': url('a.fifo'),
   'job-receipt': url('a.fifo'),

@@ -71,6 +71,14 @@ describe('the function for schedules', () => {
     expect(defaultStack().lanekeeper.deployment.schedules).toBeUndefined();
   });
 
+  it('has no queue unless a job allows dynamic schedules', () => {
+    const template = toTemplate(Stack.of(createLanekeeper(withSchedule())));
+
+    expect(JSON.stringify(template.toJSON())).not.toMatch(
+      /DueSchedules|due-schedules|SchedulesMapping/,
+    );
+  });
+
   it('runs every minute, and may submit only the jobs that have schedules', () => {
     const lanekeeper = createLanekeeper(withSchedule());
     const template = toTemplate(Stack.of(lanekeeper));

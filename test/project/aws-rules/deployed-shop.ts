@@ -15,14 +15,14 @@ import {
 import { expect, vi } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
 import { parseGroupId } from '../../../lib/core/ids.ts';
-import { createJobs, type Job } from '../../../lib/index.ts';
+import { createJobs, type Job, type JobClient, tenantAction } from '../../../lib/index.ts';
 import { Lanekeeper } from '../../../lib/infra/index.ts';
 import { readStackResources } from '../../../lib/tools/operations/aws/stack-outputs.ts';
 import { createRole, env, fromSources } from '../../infra/company-stacks.ts';
 import { type Account, patiently } from '../stacks/account.ts';
 import { type Call, createReplay, type Replay } from './replay.ts';
 import type { Runtime } from './runtime.ts';
-import { chore, label, order, report } from './shop/definitions.ts';
+import { chore, digest, label, order, report } from './shop/definitions.ts';
 import { ResolvedStack } from './template.ts';
 
 export async function deployShop(
@@ -63,7 +63,7 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
       timeout: Duration.minutes(4),
     });
   const [api, caller] = [createCaller('Api'), createCaller('Caller')];
-  lanekeeper.grantSubmit(api, ['label', 'chore']);
+  lanekeeper.grantSubmit(api, ['label', 'chore', 'digest']);
   lanekeeper.grantSubmit(caller);
   lanekeeper.grantWake(api);
   const reader = createCaller('Reader', 'reader');
@@ -82,10 +82,13 @@ const lastCalls = [
   ['Jobchores', /DeadLetters/],
 ] as const;
 
-export async function runShop(account: Account): Promise<void> {
+export async function runShop(account: Account): Promise<JobClient> {
   const { tables, bucket, targets } = (await readStackResources('Shop', {})).resources;
   const backend = onAws({ tables, bucket, targets });
   const jobs = createJobs(backend);
+  await jobs.schedule(digest, { key: 'acme', cron: '* * * * *', input: 'acme' });
+  await jobs.schedule(digest, { key: 'gone', cron: '0 0 1 1 *', input: 'gone' });
+  await jobs.submit(tenantAction, { key: 'erase', input: { tenant: 'gone', action: 'erase' } });
   await backend.sender.send('queue-webhooks', [
     { id: '1', groupId: parseGroupId('a'), body: '"a"' },
   ]);
@@ -112,11 +115,14 @@ export async function runShop(account: Account): Promise<void> {
   const listSucceeded = (job: Job) => jobs.list(job, { status: 'succeeded' }).toArray();
   await vi.waitFor(async () => {
     expect(await listSucceeded(label)).toHaveLength(4);
-    for (const job of [order, report, chore]) expect(await listSucceeded(job)).not.toEqual([]);
+    for (const job of [order, report, chore, digest])
+      expect(await listSucceeded(job)).not.toEqual([]);
+    expect(await jobs.getSchedule(digest, 'gone')).toBeUndefined();
     for (const id of account.functions.keys()) expect(account.listRequests(id), id).not.toEqual([]);
     for (const [id, last] of lastCalls)
       expect(JSON.stringify(account.listRequests(id)), id).toMatch(last);
   }, patiently);
+  return jobs;
 }
 
 /** Replaces the names that CloudFormation has chosen by logical ids, as {@link ResolvedStack} has them. */

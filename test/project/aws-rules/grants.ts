@@ -77,6 +77,7 @@ function removeKeys(statement: Statement, name: string): readonly Statement[] {
 function nameKey(pattern: string): string {
   if (pattern.startsWith('inbox#')) return pattern.includes('Queue') ? 'inbox#QUEUE' : 'inbox#NAME';
   if (pattern === 'job-names') return pattern;
+  if (pattern.startsWith('@')) return '@NAME#';
   const known = /^(job|group|limit|children|history|failures|schedule|tenant)\b/.exec(pattern);
   if (known) return `${known[1]}#`;
   return pattern.startsWith('*') ? '*#NAME#' : 'NAME#';
@@ -102,7 +103,7 @@ const resourceKinds: Kinds = [
   [/:sqs:.*Dead/, 'dead letters'],
   [/:(sqs|sns):.*:Outside/, 'a target in $1'],
   [/:sqs:.*:LanekeeperRelaypostgres/, 'postgres queue'],
-  [/:sqs:.*:Lanekeeper(Job|WakeUps)/, '$1 queue'],
+  [/:sqs:.*:Lanekeeper(Job|WakeUps|DueSchedules)/, '$1 queue'],
   [/:sqs:.*:(Lanekeeper)?(Queue|Consumer)/, 'handler queue'],
   [/:sns:.*:Lanekeeper(Events)/, '$1 topic'],
   [/:(log-group|key|task|event-bus)[:/]/, '$1'],

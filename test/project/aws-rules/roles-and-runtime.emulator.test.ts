@@ -3,6 +3,8 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createJobId, jobRowKey } from '../../../lib/core/stored/job-keys.ts';
+import { createScheduleRowId, dynamicRowKey } from '../../../lib/core/stored/schedule-keys.ts';
+import type { JobClient } from '../../../lib/index.ts';
 import { arn } from '../../infra/company-stacks.ts';
 import { runCli } from '../../support/cli.ts';
 import { Account } from '../stacks/account.ts';
@@ -15,6 +17,7 @@ import { readOperatorPolicies, recordCalls } from './operator.ts';
 import { serveOutbox } from './outbox.ts';
 import { findRefusedCalls, type Replay } from './replay.ts';
 import { Runtime } from './runtime.ts';
+import { digest } from './shop/definitions.ts';
 import { recordSimulatedCalls, type SimulatedCall } from './simulated-calls.ts';
 import { replaySimulatedCalls } from './simulated-stack.ts';
 
@@ -28,6 +31,7 @@ const account = new Account();
 const runtime = new Runtime();
 let outbox: Awaited<ReturnType<typeof serveOutbox>>;
 let replays: Record<'shop' | 'functions' | 'containers' | 'erasures', Replay>;
+let shopJobs: JobClient;
 let erasureCalls: readonly SimulatedCall[];
 
 beforeAll(async () => {
@@ -41,7 +45,7 @@ beforeAll(async () => {
   await Promise.all([account.open(), runtime.open()]);
   outbox = await serveOutbox();
   await deployShop(account, runtime, outbox.url);
-  await runShop(account);
+  shopJobs = await runShop(account);
   replays = { ...simulated, shop: replayDeployedCalls(account) };
 }, 900_000);
 afterAll(async () => {
@@ -67,6 +71,18 @@ describe("the bundles in AWS's runtime client", () => {
     expect(runtime.lines.filter((line) => !/^\{.*\}$/.test(line))).toEqual([]);
     expect(metrics).not.toEqual([]);
     for (const line of metrics) expect(JSON.parse(line)).toHaveProperty('_aws.CloudWatchMetrics');
+  });
+});
+
+it("a deployed stack runs a tenant's dynamic schedule, and keeps the schedules that its code has written", async () => {
+  const runs = await shopJobs.list(digest, { tenant: 'acme' }).toArray();
+  const schedules = await shopJobs.listSchedules(digest).toArray();
+
+  expect(runs).toMatchObject([{ key: expect.stringMatching(/^@acme\//), status: 'succeeded' }]);
+  expect(schedules.map(({ key }) => key).toSorted()).toEqual(['of-commit', 'of-write']);
+  expect(account.listRequests('Schedules')).toContainEqual({
+    action: 'sqs:SendMessage',
+    resource: expect.stringContaining('DueSchedules'),
   });
 });
 
@@ -117,6 +133,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       keys: [key],
     });
     const row = (job: string) => jobRowKey(createJobId(job, 'a')).pk;
+    const schedule = (job: string) => dynamicRowKey(createScheduleRowId(job, 'a')).pk;
     const rules = [
       [on('GetItem', 'prices'), 'Joborder Reader'],
       [on('GetItem', 'stock'), 'Joborder Queuewebhooks'],
@@ -127,13 +144,22 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       [on('PutItem', 'stock'), 'Joborder Queuewebhooks'],
       [
         on('PutItem', 'jobs', row('order')),
-        'Caller Joborder Queuewebhooks Relay Relaypostgres Timer',
+        'Caller Joblanekeepertenant Joborder Queuewebhooks Relay Relaypostgres Timer',
       ],
       [
         on('PutItem', 'jobs', row('report')),
-        'Caller Jobreport Relay Relaypostgres Schedules Timer',
+        'Caller Joblanekeepertenant Jobreport Relay Relaypostgres Schedules Timer',
       ],
-      [on('Query', 'jobs', 'order#0', '/index/list'), 'Caller Joborder Queuewebhooks'],
+      [
+        on('Query', 'jobs', 'order#0', '/index/list'),
+        'Caller Joblanekeepertenant Joborder Queuewebhooks',
+      ],
+      [
+        on('UpdateItem', 'jobs', schedule('digest')),
+        'Api Caller Jobchores Joblanekeepertenant Joborder Queuewebhooks Schedules',
+      ],
+      [on('UpdateItem', 'jobs', schedule('order')), 'Caller Joblanekeepertenant'],
+      [on('DeleteItem', 'jobs', schedule('digest')), ''],
     ] as const;
 
     const allowed = await account.listAllowed(rules.map(([request]) => request));

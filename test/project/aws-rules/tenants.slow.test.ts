@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { tenantRowKey } from '../../../lib/core/stored/tenant-keys.ts';
 import {
+  allowSchedules,
   days,
   defineJob,
   hours,
@@ -66,7 +67,14 @@ const search = defineJob({
   debounce: { key: () => 'p7', quiet: seconds(30), maxWait: minutes(5) },
   async run() {},
 });
-const jobs = [page, report, booking, search];
+const digest = defineJob({
+  ...owned,
+  name: 'shop-digest',
+  limit: { concurrency: 1 },
+  dynamicSchedules: allowSchedules({ overlap: 'queue' }),
+  async run() {},
+});
+const jobs = [page, report, booking, search, digest];
 
 const builtIn = 'job-lanekeeper-tenant';
 const tenantRow = tenantRowKey('acme').pk;
@@ -91,6 +99,12 @@ describe('closing, erasing and reopening a tenant', () => {
       'caller dynamodb:Query jobs/index/tenant',
       'caller dynamodb:Query jobs group#shop-booking#',
       'schedules dynamodb:GetItem jobs tenant#',
+      'schedules dynamodb:Query jobs/index/due schedule#shop-digest#',
+      'schedules sqs:SendMessage due-schedules',
+      'due-schedules dynamodb:PutItem jobs job#shop-digest-',
+      'due-schedules dynamodb:UpdateItem jobs schedule#shop-digest-',
+      `${builtIn} dynamodb:UpdateItem jobs schedule#shop-digest-`,
+      `${builtIn} dynamodb:Query jobs/index/list @shop-digest#`,
       'job-shop-page dynamodb:GetItem jobs tenant#',
       'relay dynamodb:ConditionCheckItem jobs job#shop-search-',
       'timer dynamodb:ConditionCheckItem jobs job#shop-search-',
@@ -171,6 +185,8 @@ async function recordLife() {
     statuses.push((await local.jobs.getTenant('acme')).status);
   }
 
+  await local.jobs.schedule(digest, { key: 'a', cron: '*/5 * * * *', input: { tenant: 'acme' } });
+  await local.jobs.listSchedules(digest).toArray();
   for (const key of ['finished', 'unfinished'])
     await local.jobs.submit(report, { key, input: { tenant: 'acme', text: large } });
   for (const tenant of ['acme', 'beta']) {

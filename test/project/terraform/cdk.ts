@@ -66,5 +66,5 @@ function shortenId(path: string): string {
     .replace(/^Relaypostgres/, 'Postgres')
     .replace(/^PostgresSchedule$/, 'PostgresRule')
     .replace(/^Events$/, 'EventsTopic')
-    .replace(/^WakeUps$/, 'WakeUpsQueue');
+    .replace(/^(WakeUps|DueSchedules)$/, '$1Queue');
 }

@@ -34,7 +34,7 @@ export async function buildProject(folder = copySample()): Promise<string> {
 /** Gives the config three more jobs, a queue and PostgreSQL, with each setting that has an effect on the deployment. */
 export function extendConfig(folder: string): void {
   const definitions = `
-    import { defineJob, defineQueue, defineTable, hours, minutes } from 'lanekeeper';
+    import { allowSchedules, defineJob, defineQueue, defineTable, hours, minutes } from 'lanekeeper';
     import { onAws } from 'lanekeeper/aws';
     import { createPostgres } from 'lanekeeper/postgres';
     import * as z from 'zod';
@@ -50,6 +50,7 @@ export function extendConfig(folder: string): void {
       group: () => 'all',
       limit: { concurrency: 3 },
       schedules: { nightly: { cron: '0 2 * * *', input: () => null, overlap: 'skip' } },
+      dynamicSchedules: allowSchedules({ overlap: 'skip' }),
       timeout: minutes(5),
       memorySize: 1024,
       run: (job) => job.commit('open', [{ put: accounts, item: { id: 7 } }]),

@@ -86,9 +86,9 @@ describe('a mapping of a queue', () => {
   });
 });
 
-describe('the mapping of the wake-up queue', () => {
-  const mapping = { EventSourceArn: arn('sqs', 'wake-ups'), State: 'Enabled' };
-  const resource = { kind: 'mapping', id: 'id', names: ['wake-ups'] } as const;
+describe.each(['wake-ups', 'due-schedules'])('the mapping of the queue %s', (name) => {
+  const mapping = { EventSourceArn: arn('sqs', name), State: 'Enabled' };
+  const resource = { kind: 'mapping', id: 'id', names: [name] } as const;
 
   it('needs no partial batch responses', () => {
     expect(checkMappingSettings(mapping, resource, stream)).toEqual([]);

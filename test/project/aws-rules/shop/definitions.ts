@@ -6,7 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { partSize } from '../../../../lib/aws/s3/s3-upload.ts';
 import {
+  allowSchedules,
   days,
+  declareJob,
   defineConsumer,
   defineJob,
   defineQueue,
@@ -15,6 +17,7 @@ import {
   minutes,
   permanent,
 } from '../../../../lib/index.ts';
+import type { ScheduleClient } from '../../../../lib/jobs/definition/schedules-api.ts';
 import { postgres } from './database.ts';
 
 const item = v.object({ id: v.string(), count: v.number() });
@@ -83,11 +86,36 @@ export const chore = defineJob({
   run: async () => {},
 });
 
+const digestDeclaration = declareJob({
+  name: 'digest',
+  input: v.string(),
+  tenant: (tenant) => tenant,
+  dynamicSchedules: allowSchedules({ overlap: 'skip' }),
+});
+
+/** A job whose run removes the schedule with its tenant's name. */
+export const digest = defineJob(digestDeclaration, {
+  sharedQueue: 'chores',
+  run: async (job) => job.complete({ writes: [{ unschedule: digestDeclaration, key: job.input }] }),
+});
+
+const yearly = { cron: '0 0 1 1 *', input: 'beta' };
+
+/** Saves, finds and removes a schedule. */
+export async function useSchedule(jobs: ScheduleClient<typeof digest>, key: string): Promise<void> {
+  await jobs.schedule(digest, { key, ...yearly });
+  for (const filter of [{}, { tenant: yearly.input }]) {
+    const schedules = await jobs.listSchedules(digest, filter).toArray();
+    if (!schedules.some((each) => each.key === key)) throw new Error(`${key} is not listed`);
+  }
+  await jobs.unschedule(digest, key);
+}
+
 export const order = defineJob({
   name: 'order',
   input: v.string(),
   timeout: minutes(4),
-  uses: [stock, prices.readOnly, label, postgres],
+  uses: [stock, prices.readOnly, label, digest, postgres],
   async run(job) {
     const key = { id: job.input };
     await job.tables.get(prices, key);
@@ -99,6 +127,7 @@ export const order = defineJob({
       { check: stock, key: { id: 'closed' }, when: 'absent' },
       { delete: stock, key: { id: 'old' } },
       { submit: label, ...first },
+      { schedule: digest, key: 'of-commit', ...yearly },
     ]);
     await postgres.wake();
     await job.submit('spare', label, spare);
@@ -107,6 +136,7 @@ export const order = defineJob({
       await job.writeFile('large.txt', Readable.from([twoParts]), plainText);
     });
     await job.step('operate', () => operate(job.jobs, 'of-job'));
+    await job.step('schedule', () => useSchedule(job.jobs, 'of-job'));
     return job.complete({ writes: [{ update: stock, key, add: { count: 1 } }] });
   },
 });
@@ -116,7 +146,7 @@ export const webhooks = defineQueue({
   schema: v.string(),
   inbox: true,
   timeout: minutes(4),
-  uses: [stock, order, label, postgres],
+  uses: [stock, order, label, digest, postgres],
   async handle({ body }, { jobs, tables, done }) {
     await tables.get(stock, { id: body });
     await tables.query(stock, { id: body }).toArray();
@@ -124,6 +154,7 @@ export const webhooks = defineQueue({
     await postgres.wake();
     for (const request of requestLabels('of-queue')) await jobs.submit(label, request);
     await operate(jobs, 'of-queue');
+    await useSchedule(jobs, 'of-queue');
     const printed = await jobs.wait(label, 'of-queue', { timeout: minutes(3) });
     if (printed.status === 'succeeded' && printed.file) await text(printed.file.open());
     await jobs.submit(order, { key: body, input: body });
@@ -133,6 +164,7 @@ export const webhooks = defineQueue({
         { delete: stock, key: { id: 'gone' } },
         { check: stock, key: { id: 'closed' }, when: 'absent' },
         { submit: label, key: 'of-write', input: createInput('of-write', 'right') },
+        { schedule: digest, key: 'of-write', ...yearly },
       ],
     });
   },
