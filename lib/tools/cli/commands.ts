@@ -43,6 +43,11 @@ Groups of jobs or messages:
   groups retry          Retry the job or message that blocks a group
   groups skip           Give up on the job or message that blocks a group
 
+Schedules:
+  schedules list        List schedules by job, tenant and problem
+  schedules show        Show a schedule's next run, its last job and its lost runs
+  schedules remove      Remove one dynamic schedule or many
+
 Tenants:
   tenants show          Show whether a tenant is open, closed or erased
   tenants close         Cancel a tenant's unfinished jobs, and refuse its new ones
@@ -96,6 +101,9 @@ const loaders: Readonly<Record<string, () => Promise<Command>>> = {
   'groups show': async () => (await import('./groups.ts')).groupsShow,
   'groups retry': async () => (await import('./groups.ts')).groupsRetry,
   'groups skip': async () => (await import('./groups.ts')).groupsSkip,
+  'schedules list': async () => (await import('./schedules.ts')).schedulesList,
+  'schedules show': async () => (await import('./schedules.ts')).schedulesShow,
+  'schedules remove': async () => (await import('./schedules.ts')).schedulesRemove,
   'tenants show': async () => (await import('./tenants.ts')).tenantsShow,
   'tenants close': async () => (await import('./tenants.ts')).tenantsClose,
   'tenants erase': async () => (await import('./tenants.ts')).tenantsErase,

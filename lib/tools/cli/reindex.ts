@@ -18,7 +18,8 @@ export const reindex = defineCommand({
 - You have restored rows of the jobs table from a backup. The command gives the
   restored jobs their places in their groups and limits again.
 - You have added "tenant" to a job, and deployed that. The command loads your
-  config, and gives the jobs that were stored before then their tenants.
+  config, and gives the jobs and schedules that were stored before then their
+  tenants.
 
 Finished jobs that are older than their retention are deleted afterwards, and
 you can't undo that. A job that has failed because of a bug or an outage is
@@ -89,7 +90,7 @@ function listEffects(report: ReindexReport): readonly Text[] {
     ...shortenProblems(problems, 'You must resolve this problem yourself: ').map((line) => [line]),
     ...report.warnings.map((warning) => [`Check this yourself: ${warning}`]),
     report.assignedJobs > 0 &&
-      say`This assigns a tenant to ${formatCount(report.assignedJobs, 'job')}. If a job's tenant is being erased, the job is then deleted too.`,
+      say`This assigns a tenant to ${countAssigned(report)}. Any whose tenant is being erased are then deleted too.`,
     updatedJobs > 0 &&
       say`This updates ${formatNumber(updatedJobs)} of ${formatCount(jobs, 'job')}. An update corrects a job's expiry time, or its entry in one of the jobs table's DynamoDB indexes.`,
     repaired > 0 &&
@@ -104,8 +105,7 @@ function printReport({ printResult }: Shell, report: ReindexReport): CommandResu
     `updated the index keys or the expiry of ${formatNumber(updatedJobs)} of ${formatCount(jobs, 'job')}`,
     `repaired ${formatCount(repaired, 'group or limit', 'groups or limits')}`,
   ];
-  if (report.assignedJobs > 0)
-    changes.push(`assigned a tenant to ${formatCount(report.assignedJobs, 'job')}`);
+  if (report.assignedJobs > 0) changes.push(`assigned a tenant to ${countAssigned(report)}`);
   const lines = hasChanges(report) ? changes : [describeNoChanges(report)];
   printResult({ ...report, dryRun: false }, [
     ...lines,
@@ -113,6 +113,10 @@ function printReport({ printResult }: Shell, report: ReindexReport): CommandResu
     ...report.warnings,
   ]);
   return toCommandResult(report);
+}
+
+function countAssigned({ assignedJobs }: ReindexReport): string {
+  return formatCount(assignedJobs, 'job or schedule', 'jobs or schedules');
 }
 
 const maxSimilarProblems = 5;

@@ -113,12 +113,13 @@ erasure has ended. Its cancelled and erased jobs don't come back.`,
 });
 
 function formatTenant({ source, columns }: Deployment, details: TenantDetails): readonly string[] {
-  const { tenant, status, jobCount, cancelled, remaining, pending, recent } = details;
+  const { tenant, status, jobCount, scheduleCount, cancelled, remaining, pending, recent } =
+    details;
   const now = source.backend.clock.now();
   const fields = {
     tenant,
     status,
-    stored: jobCount,
+    stored: scheduleCount ? `${jobCount} and ${scheduleCount}` : jobCount,
     cancelled: status === 'open' ? undefined : formatNumber(cancelled),
     remaining: remaining === undefined ? undefined : formatNumber(remaining),
   };
@@ -144,9 +145,13 @@ function formatNotErased(places: readonly string[], columns: number | undefined)
   return ["An erasure doesn't reach these places:", ...formatFacts(facts, columns)];
 }
 
-function suggestCommands(source: Source, { tenant, blocker }: TenantDetails): readonly Hint[] {
-  const list = formatCommand(source, 'jobs list', [], { tenant });
-  if (blocker === undefined) return [{ text: "To list the tenant's jobs:", command: list }];
+function suggestCommands(source: Source, details: TenantDetails): readonly Hint[] {
+  const { tenant, blocker, scheduleCount } = details;
+  if (blocker === undefined)
+    return (scheduleCount ? ['jobs', 'schedules'] : ['jobs']).map((subject) => ({
+      text: `To list the tenant's ${subject}:`,
+      command: formatCommand(source, `${subject} list`, [], { tenant }),
+    }));
   const { action, name, key } = blocker.job;
   const retry =
     action === 'erase'

@@ -28,6 +28,16 @@ export function isRemoved({ jobs, isInferred }: Catalog, jobName: string): boole
   return (jobs.length > 0 || !isInferred) && !jobs.some(({ name }) => name === jobName);
 }
 
+export function hasDynamicSchedules({ jobs }: Catalog): boolean {
+  return jobs.some((job) => job.dynamicSchedules);
+}
+
+/** An inferred catalog may not have a job's settings, so we then assume that a deployed job runs its schedules. */
+export function runsDynamicSchedules(catalog: Catalog, jobName: string): boolean {
+  if (catalog.isInferred) return !isRemoved(catalog, jobName);
+  return catalog.jobs.some((job) => job.name === jobName && job.dynamicSchedules);
+}
+
 export const isQueueOrConsumer = ({ kind }: { readonly kind: string }): boolean =>
   kind === 'queue' || kind === 'consumer';
 

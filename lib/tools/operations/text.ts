@@ -27,9 +27,16 @@ export type LinkTarget =
     }
   | { readonly kind: 'tenant'; readonly tenant: string }
   | { readonly kind: 'failures'; readonly name?: string }
-  | { readonly kind: 'group' | 'limit'; readonly name: string; readonly key: string }
+  | { readonly kind: 'group' | 'limit' | 'schedule'; readonly name: string; readonly key: string }
   | { readonly kind: 'queue'; readonly name: string }
-  | { readonly kind: 'groups' | 'limits' | 'queues' | 'schedules' | 'events' };
+  | {
+      readonly kind: 'schedules';
+      readonly name?: string;
+      readonly type?: 'dynamic';
+      readonly problem?: 'overdue';
+      readonly tenant?: string;
+    }
+  | { readonly kind: 'groups' | 'limits' | 'queues' | 'events' };
 
 /**
  * Builds a text from a template, as in say`It failed with ${code(name)}.` The values `undefined` and `false` add

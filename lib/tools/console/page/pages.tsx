@@ -24,6 +24,7 @@ import { TablesPage } from './memory/tables-page.tsx';
 import { OverviewPage } from './overview/overview-page.tsx';
 import { QueuePage } from './queues/queue-page.tsx';
 import { QueuesPage } from './queues/queues-page.tsx';
+import { SchedulePage } from './schedules/schedule-page.tsx';
 import { SchedulesPage } from './schedules/schedules-page.tsx';
 import { TenantPage } from './tenants/tenant-page.tsx';
 
@@ -57,6 +58,7 @@ export const pages: readonly Page[] = [
   { name: 'queues', Content: QueuesPage, menu: { label: 'Queues', Icon: Inbox } },
   { name: 'queue', Content: QueuePage, parent: 'queues' },
   { name: 'schedules', Content: SchedulesPage, menu: { label: 'Schedules', Icon: Calendar } },
+  { name: 'schedule', Content: SchedulePage, parent: 'schedules' },
   { name: 'events', Content: EventsPage, menu: { label: 'Events', Icon: Send } },
   {
     name: 'tables',

@@ -1,14 +1,17 @@
 /*
  * Reports unfinished jobs that nothing will run, because the deployment's config doesn't list their name. The names
- * come from the rows that jobs/outbox/undeployed-jobs.ts keeps for the alarm `EngineLate`.
+ * come from the rows that jobs/outbox/undeployed-jobs.ts keeps for the alarm `EngineLate`. Those rows also lead to
+ * the dynamic schedules that nothing will run.
  */
 
 import { unfinishedPartitions } from '../../../core/stored/index-keys.ts';
 import { tables } from '../../../core/stored/names.ts';
+import { parseCollectionName } from '../../../core/stored/schedule-keys.ts';
 import { readJobNames } from '../../../jobs/outbox/undeployed-jobs.ts';
 import { formatCommand } from '../action.ts';
 import { type Alert, reportUnreadable } from '../alert.ts';
 import { isRemoved } from '../catalog.ts';
+import { checkStrandedSchedules } from '../dynamic-schedules/alerts.ts';
 import { formatCount, pickVerb } from '../format.ts';
 import { itemsPerShard, readDue } from '../indexes.ts';
 import { joinResults, listItems, success, tryRead } from '../read-result.ts';
@@ -20,23 +23,34 @@ const maxNames = 10;
 
 /** @param source - its `catalog` must list all deployed jobs, because any job that is missing there counts as removed */
 export async function checkUndeployedJobs(source: JobSource): Promise<readonly Alert[]> {
-  const rows = await tryRead(async () => success(await readRemovedNames(source)));
+  const rows = await tryRead(async () => success(await readNotedNames(source)));
   if (rows.kind === 'failed')
     return [reportUnreadable('whether all unfinished jobs are deployed', rows.reason)];
-  const names = rows.value;
-  const alerts = await Promise.all(names.slice(0, maxNames).map((name) => checkName(source, name)));
+  const names = selectRemovedNames(source, rows.value);
+  const alerts = await Promise.all([
+    ...names.slice(0, maxNames).map((name) => checkName(source, name)),
+    checkStrandedSchedules(source, rows.value),
+  ]);
   return [...alerts.flat(), ...listOtherNames(source, names.slice(maxNames))];
 }
 
 /** Returns the names that are no longer deployed. A name leaves this list some time after its last job has finished. */
-export async function readRemovedNames({
-  backend,
-  catalog,
-}: JobSource): Promise<readonly string[]> {
+export async function readRemovedNames(source: JobSource): Promise<readonly string[]> {
+  return selectRemovedNames(source, await readNotedNames(source));
+}
+
+/** Besides the names of jobs, the result has names such as `@report`, which stand for a job's dynamic schedules. */
+async function readNotedNames({ backend }: JobSource): Promise<readonly string[]> {
   // A deployment without jobs has no table `jobs`.
   if (!backend.store.knows(tables.jobs)) return [];
   const rows = await readJobNames(backend.store);
-  return rows.map(({ name }) => name).filter((name) => isRemoved(catalog, name));
+  return rows.map(({ name }) => name);
+}
+
+function selectRemovedNames({ catalog }: JobSource, names: readonly string[]): readonly string[] {
+  return names.filter(
+    (name) => parseCollectionName(name) === undefined && isRemoved(catalog, name),
+  );
 }
 
 async function checkName(source: JobSource, name: string): Promise<readonly Alert[]> {

@@ -18,6 +18,7 @@ import type { JobSource } from '../source.ts';
 import { code, joinSentences, linkJob, listPresent, say, type Text } from '../text.ts';
 import {
   type ActionSummary,
+  countTenantSchedules,
   nameAction,
   readTenantJobs,
   readTenantState,
@@ -66,12 +67,18 @@ export async function previewTenantAction(
     return { title, button, effects: [needless], isPossible: false, would: 'unchanged' };
 
   const order = failed ? describeRetry(state, failed) : [describeWait(state)];
-  const count = action !== 'reopen' && (await describeJobCount(source, state));
+  const schedules = await countTenantSchedules(source, tenant);
+  const count = action !== 'reopen' && (await describeJobCount(source, state, schedules));
   const needsName = action !== 'reopen' && source.kind === 'deployment';
   return {
     title,
     button,
-    effects: listPresent(...effectsOf[action], ...order, count),
+    effects: listPresent(
+      ...effectsOf[action],
+      ...order,
+      count,
+      describeSchedules(action, schedules),
+    ),
     isPossible: true,
     confirmation: needsName ? source.name : undefined,
   };
@@ -145,10 +152,24 @@ function describeRetry({ pending }: TenantState, failed: ActionSummary): readonl
   );
 }
 
-/** Any text is a valid tenant, so only the number of its jobs can reveal a typing mistake. */
-async function describeJobCount(source: JobSource, { tenant, status }: TenantState): Promise<Text> {
+/** @param count - such as `2 schedules`, or `undefined` if the tenant has none */
+function describeSchedules(action: TenantVerb, count: string | undefined): Text | undefined {
+  if (count === undefined) return undefined;
+  return {
+    close: say`The runs of its ${count} are skipped until you reopen the tenant.`,
+    erase: say`The erasure also removes its ${count}.`,
+    reopen: say`The runs of its ${count} resume, but the skipped runs don't come back.`,
+  }[action];
+}
+
+/** Any text is a valid tenant, so only the number of its jobs and schedules can reveal a typing mistake. */
+async function describeJobCount(
+  source: JobSource,
+  { tenant, status }: TenantState,
+  schedules: string | undefined,
+): Promise<Text> {
   const jobs = await readTenantJobs(source, tenant);
-  if (jobs.value.length > 0 || status !== 'open')
+  if (jobs.value.length > 0 || schedules !== undefined || status !== 'open')
     return say`The tenant ${code(tenant)} has ${formatCount(jobs, 'job')}.`;
   return say`The tenant ${code(tenant)} has no jobs, so check that you have spelled it correctly. Jobs from before the setting ${code('tenant')} count only after ${code('lanekeeper reindex')}.`;
 }

@@ -17,7 +17,8 @@ import { readTenantRow } from '../../../jobs/row/tenant-row.ts';
 import { notErased } from '../../../jobs/tenants/not-erased.ts';
 import type { TenantActionInput } from '../../../jobs/tenants/tenant-action.ts';
 import { completeCommands } from '../action.ts';
-import { requireTenants } from '../catalog.ts';
+import { hasDynamicSchedules, requireTenants } from '../catalog.ts';
+import { firstScheduleKey, readScheduleEntries } from '../dynamic-schedules/entries.ts';
 import { formatCount } from '../format.ts';
 import { itemsPerShard, readShards } from '../indexes.ts';
 import { selectJobs } from '../jobs/actions/select.ts';
@@ -53,6 +54,8 @@ export interface TenantDetails extends TenantState {
   readonly advice: readonly Text[];
   /** Roughly how many jobs the tenant has, such as `12 jobs` or `1,000+ jobs`. */
   readonly jobCount: string;
+  /** Such as `2 schedules`. It is undefined if the tenant has no dynamic schedules. */
+  readonly scheduleCount: string | undefined;
   /** The last actions that have ended, newest first. */
   readonly recent: readonly ActionSummary[];
   /** The places that an erasure can't reach. It is empty unless an erasure is pending or done. */
@@ -62,11 +65,15 @@ export interface TenantDetails extends TenantState {
 /** The most pending actions, and the most recent ones, that we read. */
 const maxActions = 10;
 
+/** The most schedules that we count. */
+const maxSchedules = 100;
+
 /** @throws Failure `tenants-missing` or `tenant-invalid` */
 export async function readTenant(source: JobSource, tenant: string): Promise<TenantDetails> {
   const state = await readTenantState(source, tenant);
-  const [jobs, recent] = await Promise.all([
+  const [jobs, scheduleCount, recent] = await Promise.all([
     readTenantJobs(source, tenant),
+    countTenantSchedules(source, tenant),
     readRecentActions(source, state),
   ]);
   const { status, pending, blocker } = state;
@@ -79,6 +86,7 @@ export async function readTenant(source: JobSource, tenant: string): Promise<Ten
     sentence: [hasStopped ? stoppedSentence : statusSentences[status]],
     advice,
     jobCount: formatCount(jobs, 'job'),
+    scheduleCount,
     recent,
     notErased: hasErasure ? listNotErased(source) : [],
   };
@@ -115,8 +123,19 @@ export async function readTenantState(source: JobSource, tenant: string): Promis
 /** Reads the first entries of the tenant's jobs in the index `tenant`, which are about 1,000 at most. */
 export function readTenantJobs({ backend }: JobSource, tenant: string) {
   const keys = shards.map((shard) => formatTenantKey(tenant, shard));
-  const query = { index: tenantIndex.index, limit: itemsPerShard.overview };
+  const query = {
+    index: tenantIndex.index,
+    endAt: firstScheduleKey,
+    limit: itemsPerShard.overview,
+  };
   return readShards(backend.store, keys, query);
+}
+
+/** Returns for example `2 schedules`, or `undefined` for none. It reads nothing unless a job allows dynamic schedules. */
+export async function countTenantSchedules(source: JobSource, tenant: string) {
+  if (!hasDynamicSchedules(source.catalog)) return undefined;
+  const entries = await readScheduleEntries(source, { tenant }, maxSchedules);
+  return entries.value.length === 0 ? undefined : formatCount(entries, 'schedule');
 }
 
 export const listNotErased = (source: JobSource): readonly string[] =>

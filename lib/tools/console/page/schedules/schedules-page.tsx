@@ -1,37 +1,22 @@
-import type { OpenLoss, ScheduleView } from '../../../operations/schedules.ts';
+import type { ScheduleView } from '../../../operations/schedules.ts';
+import type { LinkTarget } from '../../../operations/text.ts';
+import { ActionButton } from '../actions/action-button.tsx';
 import { NameLink } from '../components/job-link.tsx';
-import { Filters, Paged, useListAddress } from '../components/list.tsx';
-import { looks } from '../components/looks.ts';
+import { Filters, type ListAddress, Paged, useListAddress } from '../components/list.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { useSource } from '../shell/source.ts';
 import { useRead } from '../use-read.ts';
-
-const columns: readonly Column<ScheduleView>[] = [
-  {
-    title: 'Schedule',
-    render: ({ id, job, lastJob }) => (
-      <NameLink
-        to={lastJob?.status ? { kind: 'job', id: lastJob.id } : { kind: 'jobs', name: job }}
-        text={id}
-      />
-    ),
-  },
-  { title: 'Cron', class: 'tight', render: ({ cron }) => <code>{cron}</code> },
-  { title: 'Time zone', render: ({ timeZone }) => timeZone },
-  { title: 'Next run', render: (schedule) => <NextRun {...schedule} /> },
-  { title: 'Last run', render: (schedule) => <LastRun {...schedule} /> },
-  { title: 'Lost runs', render: (schedule) => <LostRuns {...schedule} /> },
-  { title: 'Skipped runs', class: 'number', render: ({ skippedRuns }) => skippedRuns },
-];
+import { detailColumns, RemoveButton, tenantColumn } from './schedule-columns.tsx';
 
 export function SchedulesPage() {
-  const scheduled = useSource().catalog.jobs.filter(({ schedules }) => schedules?.length !== 0);
+  const { catalog, hasTenants } = useSource();
+  const scheduled = catalog.jobs.filter(
+    (job) => job.dynamicSchedules || job.schedules?.length !== 0,
+  );
   const list = useListAddress('schedules');
   const poll = useRead('schedules', list.request);
-  const empty = list.request.name ? 'This job has no schedule.' : 'No job has a schedule.';
   return (
     <>
       <Title text="Schedules" />
@@ -39,12 +24,27 @@ export function SchedulesPage() {
         Clock times are in each schedule's own time zone. A lost run is shown for 4 days, or until
         you submit it. The count of skipped runs includes the lost runs.
       </p>
-      <Filters list={list} choices={{ name: scheduled.map(({ name }) => name) }} />
+      <Filters
+        list={list}
+        choices={{ name: scheduled.map(({ name }) => name) }}
+        omit={hasTenants ? [] : ['tenant']}
+      />
       <Loaded poll={poll}>
         {(page) => (
           <section class="card">
-            <Paged list={list} page={page} empty={empty}>
-              {(schedules) => <Table rows={schedules} columns={columns} getKey={({ id }) => id} />}
+            <Paged
+              list={list}
+              page={page}
+              empty={describeEmptyList(list)}
+              footer={offerBulkRemoval(list, page.items)}
+            >
+              {(schedules) => (
+                <Table
+                  rows={schedules}
+                  columns={chooseColumns(schedules)}
+                  getKey={({ id }) => id}
+                />
+              )}
             </Paged>
           </section>
         )}
@@ -53,65 +53,48 @@ export function SchedulesPage() {
   );
 }
 
-function NextRun({ nextRunTime, timeZone, state }: ScheduleView) {
-  if (!Number.isFinite(nextRunTime)) return <small>never</small>;
+function describeEmptyList({ filters: { name, type, problem, tenant } }: ListAddress<'schedules'>) {
+  if (type ?? problem ?? tenant) return 'No schedule matches.';
+  return name ? 'This job has no schedule.' : 'No job has a schedule.';
+}
+
+/** The action has no filter by problem, so with that filter it would remove more than the page shows. */
+function offerBulkRemoval({ filters }: ListAddress<'schedules'>, shown: readonly ScheduleView[]) {
+  const { name, problem, tenant } = filters;
+  if (name === undefined || problem !== undefined || !shown.some(isDynamic)) return undefined;
+  const request = { name, tenant, all: tenant === undefined };
   return (
-    <div>
-      {formatClockTime(nextRunTime, timeZone)}{' '}
-      <small>
-        <Time time={nextRunTime} as="distance" />
-      </small>{' '}
-      {state === 'overdue' && <span class="pill red">Overdue</span>}
-    </div>
+    <ActionButton
+      operation="schedules/remove"
+      list="schedules"
+      label="Remove all dynamic schedules"
+      request={request}
+    />
   );
 }
 
-function LastRun({ lastJob, lastRunTime, timeZone }: ScheduleView) {
-  if (lastJob === undefined || lastRunTime === undefined) return <small>none yet</small>;
-  const { id, status } = lastJob;
-  const text = formatClockTime(lastRunTime, timeZone);
-  if (status === undefined)
-    return (
-      <div>
-        {text} <small>expired</small>
-      </div>
-    );
-  const { Icon, tone } = looks[status];
-  return (
-    <>
-      <Icon class={tone} />
-      <NameLink to={{ kind: 'job', id }} text={text} /> <small>{status}</small>
-    </>
-  );
+const isDynamic = ({ type }: ScheduleView) => type === 'dynamic';
+
+function chooseColumns(schedules: readonly ScheduleView[]): readonly Column<ScheduleView>[] {
+  const tenant = schedules.some((each) => each.tenant !== undefined) ? [tenantColumn] : [];
+  const button = schedules.some(isDynamic) ? [buttonColumn] : [];
+  return [nameColumn, ...tenant, ...detailColumns, ...button];
 }
 
-const causes: Readonly<Record<OpenLoss['reason'], string>> = {
-  late: 'The scheduler was down for too long.',
-  'input-invalid': 'The input was invalid.',
+const nameColumn: Column<ScheduleView> = {
+  title: 'Schedule',
+  render: (schedule) => <NameLink to={findTarget(schedule)} text={schedule.id} />,
 };
 
-function LostRuns({ lost, laterLost, timeZone }: ScheduleView) {
-  if (lost === undefined) return <>–</>;
-  return (
-    <div>
-      {[lost, ...laterLost].map(({ first, last, reason, key }) => (
-        <p key={key}>
-          <b class="red">
-            {formatClockTime(first, timeZone)}
-            {first !== last && ` to ${formatClockTime(last, timeZone)}`}
-          </b>
-          <br />
-          <small>
-            {causes[reason]} The {first !== last && 'first '}job key is <code>{key}</code>.
-          </small>
-        </p>
-      ))}
-    </div>
-  );
-}
+const buttonColumn: Column<ScheduleView> = {
+  title: 'Actions',
+  class: 'tight',
+  isUntitled: true,
+  render: (schedule) => <RemoveButton schedule={schedule} />,
+};
 
-/** For example `Mar 3, 02:30`. */
-function formatClockTime(time: number, timeZone: string): string {
-  const parts = { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' } as const;
-  return new Intl.DateTimeFormat('en', { ...parts, hourCycle: 'h23', timeZone }).format(time);
+/** The row shows all that we know of a static schedule, so its link leads to its jobs. */
+function findTarget({ type, job: name, key, lastJob }: ScheduleView): LinkTarget {
+  if (type === 'dynamic') return { kind: 'schedule', name, key };
+  return lastJob?.status ? { kind: 'job', id: lastJob.id } : { kind: 'jobs', name };
 }

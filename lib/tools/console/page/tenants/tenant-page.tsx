@@ -104,12 +104,15 @@ function Buttons({ details: { tenant, status, pending, blocker } }: { details: T
   );
 }
 
-function describeCounts({ tenant, status, jobCount, cancelled, remaining }: TenantDetails) {
+function describeCounts(details: TenantDetails) {
+  const { tenant, status, jobCount, scheduleCount, cancelled, remaining } = details;
+  const schedules =
+    scheduleCount && say` and ${link(scheduleCount, { kind: 'schedules', tenant })}`;
   const closing = status !== 'open' && ` Closing has cancelled ${formatCount(cancelled, 'job')}.`;
   const erasure =
     remaining !== undefined &&
     ` At the erasure's last count, ${formatCount(remaining, 'job')} remained.`;
-  return say`The tenant has ${link(jobCount, { kind: 'jobs', tenant })}.${closing}${erasure}`;
+  return say`The tenant has ${link(jobCount, { kind: 'jobs', tenant })}${schedules}.${closing}${erasure}`;
 }
 
 const columns: readonly Column<ActionSummary>[] = [
