@@ -19,7 +19,8 @@ export const metricsNamespace = 'lanekeeper';
  * - `events-late` counts the reports that a job's event was rejected or is late, or that a row in the PostgreSQL outbox
  *   is late.
  * - `engine-late` counts the signs that lanekeeper's built-in functions are behind, such as the relay, which publishes
- *   events, or the timer, which wakes waiting jobs. It also counts the reports of unfinished jobs that aren't deployed.
+ *   events, or the timer, which wakes waiting jobs. It also counts the reports of unfinished jobs and dynamic schedules
+ *   whose job isn't deployed.
  */
 export type MetricName =
   'succeeded' | 'failed' | 'retried' | 'faults' | 'blocked' | 'ran' | 'events-late' | 'engine-late';

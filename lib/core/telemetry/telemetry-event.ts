@@ -204,8 +204,8 @@ export interface TelemetryEvents {
     jobAge: Duration | undefined;
   };
   /**
-   * The built-in timer function is at least 5 minutes behind, or the cleanup function is at least a day behind.
-   * `oldest` is the delay. Look for timeouts and throttling in these functions.
+   * The built-in timer function or a dynamic schedule is at least 5 minutes behind, or the cleanup function is at least
+   * a day behind. `oldest` is the delay. Look for timeouts and throttling in the built-in functions.
    */
   'engine-late': { oldest: Duration };
   /**
