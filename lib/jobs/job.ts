@@ -95,6 +95,12 @@ export interface ScheduleRequest<In> {
    * time in `job.scheduledAt`.
    */
   readonly input: In;
+  /**
+   * Makes the compiler refuse a whole `ScheduleView` as a request.
+   *
+   * @hidden
+   */
+  readonly nextRunAt?: 'pass only the key, cron, timeZone and input of a saved schedule';
 }
 
 /** Refuses the argument `Given` at compile time if its `input` has a field that the job's schema doesn't list. */

@@ -45,10 +45,8 @@ export function createAttemptClient(
     cancelGroup: whileHeld(client.cancelGroup),
     retry: whileHeld(client.retry),
     erase: whileHeld(client.erase),
-    schedule: whileHeld(client.schedule),
     getSchedule: whileHeld(client.getSchedule),
     listSchedules: (...args: Parameters<JobClient['listSchedules']>) =>
       steps.requests.readBeforeWaiting(client.listSchedules(...args)),
-    unschedule: whileHeld(client.unschedule),
   } as JobClient;
 }

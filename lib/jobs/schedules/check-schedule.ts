@@ -34,6 +34,11 @@ export function checkRules(
 /** @throws Failure `schedule-invalid` */
 export function checkTiming(subject: string, timing: Timing): void {
   const { cron, timeZone } = timing;
+  if (isAmbiguousAbbreviation(timeZone))
+    throw scheduleFailure(
+      subject,
+      `has the time zone "${timeZone}", which can mean several places, or ignore daylight saving time. Use an IANA name such as "Europe/London" or "America/New_York"`,
+    );
   try {
     new Intl.DateTimeFormat('en', { timeZone });
   } catch (cause) {
@@ -49,6 +54,11 @@ export function checkTiming(subject: string, timing: Timing): void {
     subject,
     `never fires: no date matches "${cron}". Use a day that the month has, or L for its last day`,
   );
+}
+
+/** Node.js accepts many abbreviations, but takes `BST` for Bangladesh, `AST` for Alaska and `EST` for Panama. */
+function isAmbiguousAbbreviation(timeZone: string): boolean {
+  return /^[A-Z]{2}T$/i.test(timeZone) && !/^(GMT|UCT|HST|[CEMW]ET)$/i.test(timeZone);
 }
 
 export function scheduleFailure(subject: string, problem: string, cause?: unknown): Failure {

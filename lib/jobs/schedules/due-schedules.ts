@@ -18,12 +18,14 @@ import { dueIndex, tables, targets } from '../../core/stored/names.ts';
 import { parseScheduleRowId } from '../../core/stored/schedule-keys.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import {
+  addDuration,
   type Duration,
   elapsed,
   type Instant,
   isInstant,
   max,
   milliseconds,
+  minutes,
   multiply,
   seconds,
   zero,
@@ -57,6 +59,8 @@ interface Search {
   readonly invocation: SchedulerInvocation;
   readonly send: Send;
   readonly startedAt: Instant;
+  /** The last moment before the next search. If we looked further, two searches would both send the same runs. */
+  readonly endAt: number;
   /** How long the messages that are in the queue may take to be handled. SQS is asked at most once. */
   backlog?: Promise<Duration>;
   /** The longest time by which a schedule was overdue. */
@@ -70,7 +74,9 @@ export async function sendDueSchedules(
 ): Promise<void> {
   const { backend, engine } = invocation;
   const send = batchSends((target, all) => backend.sender.send(target, all, engine.scope));
-  const search: Search = { invocation, send, startedAt: engine.clock.now(), oldest: zero };
+  const startedAt = engine.clock.now();
+  const endAt = startedAt + jobDurations.timerInterval - 1;
+  const search: Search = { invocation, send, startedAt, endAt, oldest: zero };
   const dueKeys = jobNames.flatMap((name) => listDueKeys(`schedule#${name}`));
   const results = await Promise.allSettled(dueKeys.map((dueKey) => searchShard(search, dueKey)));
   // An outage fails every shard, so we report only the first error.
@@ -82,9 +88,7 @@ export async function sendDueSchedules(
 
 async function searchShard(search: Search, dueKey: string): Promise<void> {
   const { engine, lambdaContext } = search.invocation;
-  // If we looked further ahead, two searches in a row would both send the schedules of one minute.
-  const endAt = search.startedAt + jobDurations.timerInterval - 1;
-  const query = { index: dueIndex.index, pk: dueKey, endAt, pageSize };
+  const query = { index: dueIndex.index, pk: dueKey, endAt: search.endAt, pageSize };
   const page: Row[] = [];
   for await (const entry of engine.store.query(tables.jobs, query)) {
     const lateness = elapsed(entry['dueAt'] as Instant, search.startedAt);
@@ -105,17 +109,32 @@ function estimateBacklog(search: Search): Promise<Duration> {
   return search.backlog;
 }
 
-async function sendPage({ invocation, send }: Search, entries: readonly Row[]): Promise<void> {
+async function sendPage(search: Search, entries: readonly Row[]): Promise<void> {
+  const { invocation, send } = search;
   const now = invocation.engine.clock.now();
-  const byTime = Map.groupBy(entries, (entry) => Math.max(Number(entry['dueAt']), now) as Instant);
-  const messages = [...byTime].flatMap(([dueAt, ofOneTime]) =>
-    splitIntoChunks(ofOneTime.map(parseScheduleRowId), schedulesPerMessage).map((rowIds) =>
-      createMessage({ rowIds, dueAt }, now),
+  const visits = entries.flatMap((entry) =>
+    listVisitTimes(search, entry).map((time) => ({ time, rowId: parseScheduleRowId(entry) })),
+  );
+  const messages = [...Map.groupBy(visits, ({ time }) => time)].flatMap(([dueAt, ofOneTime]) =>
+    splitIntoChunks(ofOneTime, schedulesPerMessage).map((chunk) =>
+      createMessage({ rowIds: chunk.map(({ rowId }) => rowId), dueAt }, now),
     ),
   );
   const results = await Promise.all(messages.map((each) => send(targets.dueSchedules, each)));
   const failed = results.find((result) => result.kind !== 'sent');
   if (failed) throw outageError(`some due schedules could not be sent to SQS: ${failed.reason}`);
+}
+
+/**
+ * Returns the times at which to look at a schedule. An overdue schedule may have another run before the next search,
+ * which the index doesn't show yet. Without a second message, a schedule for every minute that was late once would
+ * therefore stay late forever.
+ */
+function listVisitTimes({ startedAt, endAt }: Search, entry: Row): readonly Instant[] {
+  const dueAt = entry['dueAt'] as Instant;
+  if (dueAt > startedAt) return [dueAt];
+  const nextMinute = addDuration((startedAt - (startedAt % minutes(1))) as Instant, minutes(1));
+  return nextMinute <= endAt ? [startedAt, nextMinute] : [startedAt];
 }
 
 /** SQS accepts only whole seconds as a delay, so we round it down, and the receiver waits for the rest. */

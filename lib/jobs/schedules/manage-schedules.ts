@@ -89,7 +89,7 @@ async function checkScheduleRequest(
   request: ScheduleRequest<unknown>,
 ): Promise<SavedSettings> {
   const names = { key: true, cron: true, timeZone: true, input: true } as const;
-  checkRequestFields(`a schedule of job "${job.name}"`, request, names, requestAdvice);
+  checkRequestFields<object>(`a schedule of job "${job.name}"`, request, names, requestAdvice);
   const { key, cron, timeZone = 'UTC', input } = request;
   checkText(job.name, 'key', key);
   checkText(job.name, 'cron', cron);
@@ -111,6 +111,7 @@ async function checkScheduleRequest(
 
 /** Hints for the error message if a request has an option that belongs elsewhere, or comes from another tool. */
 const requestAdvice = {
+  nextRunAt: 'Pass only the key, cron, timeZone and input of a saved schedule',
   overlap: 'Set it in allowSchedules, for all schedules of the job',
   catchUp: 'Set it in allowSchedules, for all schedules of the job',
   tenant:

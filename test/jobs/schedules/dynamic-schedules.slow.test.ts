@@ -72,6 +72,18 @@ describe('a dynamic schedule', () => {
     expect(local.triggeredFaults().length).toBeGreaterThanOrEqual(3);
   });
 
+  it('for every minute is late only at its first run', async () => {
+    const { report } = defineReport();
+    // The function `schedules` then runs 40 seconds after each whole minute.
+    await using local = await startLocal({ jobs: [report], now: new Date('2026-01-01T00:00:40Z') });
+    await local.clock.advance(seconds(5));
+    await local.jobs.schedule(report, request('ada', '* * * * *'));
+    await local.clock.advance(minutes(4));
+
+    const delays = local.telemetry('job-submitted').map(({ at }) => at % minutes(1));
+    expect(delays).toEqual([seconds(40), 0, 0, 0]);
+  });
+
   it('skips a run while its own job is unfinished, even if it was removed and created again', async () => {
     const { report, runs } = defineReport();
     await using local = await startLocal({ jobs: [report] });

@@ -111,6 +111,7 @@ describe('jobs.schedule', () => {
 
   it.each([
     [{ timeZone: 'America/New_Yrok' }, 'schedule-invalid', 'unknown time zone'],
+    [{ timeZone: 'BST' }, 'schedule-invalid', 'can mean several places'],
     [{ timeZone: null }, 'schedule-invalid', 'got null'],
     [{ cron: '0 0 30 2 *' }, 'schedule-invalid', 'never fires'],
     [{ cron: '* * * * * *' }, 'schedule-invalid', 'needs 5 fields'],
@@ -130,6 +131,15 @@ describe('jobs.schedule', () => {
       local.jobs.schedule(report, { ...request('ada', '0 6 * * *'), ...mistake } as never),
     ).rejects.toMatchObject({ code, message: expect.stringContaining(text) });
     expect(await local.jobs.getSchedule(report, 'ada')).toEqual(saved);
+  });
+
+  it('refuses a whole view, and says what to pass', async () => {
+    const { report } = defineReport();
+    await using local = await startLocal({ jobs: [report] });
+    const saved = await local.jobs.schedule(report, request('ada', '0 5 * * *'));
+
+    // @ts-expect-error
+    await expect(local.jobs.schedule(report, { ...saved })).rejects.toThrow('Pass only the key');
   });
 
   it('refuses a job without dynamicSchedules, as the other methods do', async () => {
@@ -231,7 +241,7 @@ describe('a schedule in writes', () => {
     expect(await local.tables.scan(shops).toArray()).toEqual([{ id: 'ada' }]);
   });
 
-  it('can be saved by a job, which needs the scheduled job in its uses', async () => {
+  it('is saved only once by a job, which needs the scheduled job in its uses', async () => {
     const { report, runs } = defineReport();
     const write = { schedule: report, ...request('ada', '0 5 * * *') };
     const install = defineJob({
@@ -240,7 +250,8 @@ describe('a schedule in writes', () => {
       uses: [report],
       async run(job) {
         await job.commit('schedule', [write]);
-        await job.step('second', () => job.jobs.schedule(report, request('bob', '0 6 * * *')));
+        await job.sleep('trial', days(2));
+        expect(job.jobs).not.toHaveProperty('schedule');
         return (await job.jobs.listSchedules(report).toArray()).length;
       },
     });
@@ -254,9 +265,11 @@ describe('a schedule in writes', () => {
     await local.jobs.submit(install, { key: 'a', input: null });
     await local.jobs.submit(stranger, { key: 'a', input: null });
     await local.clock.advance(days(1));
+    await local.jobs.unschedule(report, 'ada');
+    await local.clock.advance(days(3));
 
-    expect(runs).toEqual(['ada 01T05:00', 'bob 01T06:00']);
-    expect(await local.jobs.get(install, 'a')).toMatchObject({ output: 2 });
+    expect(runs).toEqual(['ada 01T05:00']);
+    expect(await local.jobs.get(install, 'a')).toMatchObject({ output: 0 });
     expect(await local.jobs.get(stranger, 'a')).toMatchObject({ failure: { code: 'not-in-uses' } });
   });
 
