@@ -309,7 +309,7 @@ describe('a config that cannot be deployed', () => {
         'bill.ts': jobFile('bill', 'uses: [pay]', "import { pay } from './contract.ts';"),
         ...configFile(['pay', 'bill']),
       },
-      /bill\.ts uses job "pay" in .*contract\.ts, but .*pay\.ts, has a different group, limit, debounce or tenant.* defineJob\(declaration/,
+      /bill\.ts uses job "pay" in .*contract\.ts, but .*pay\.ts, has a different group, limit, debounce, tenant or dynamicSchedules.* defineJob\(declaration/,
     ]),
     [
       'has names that differ only in case, whose entries would be one file on macOS',

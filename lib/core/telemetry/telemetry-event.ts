@@ -193,13 +193,13 @@ export interface TelemetryEvents {
   'timer-failed': { subject: string; failure: Failure };
   /**
    * A schedule has skipped `count` runs. `reason` is `late` if they were older than `catchUp` allows, `missed` if a
-   * newer run was due by the end of an outage, `overlap` if the schedule's previous job hadn't finished,
-   * `input-invalid` if their input was invalid, or `tenant-closed` if their tenant wasn't open.
+   * newer run was due by the end of an outage, `replaced` if `jobs.schedule` changed the times meanwhile, `overlap` if
+   * the previous job hadn't finished, `input-invalid` for a bad input, or `tenant-closed` if their tenant wasn't open.
    */
   'scheduled-runs-skipped': {
     schedule: string;
     count: number;
-    reason: 'late' | 'missed' | 'overlap' | 'input-invalid' | 'tenant-closed';
+    reason: 'late' | 'missed' | 'replaced' | 'overlap' | 'input-invalid' | 'tenant-closed';
     /** If `reason` is `overlap`, this is how long ago the unfinished job was submitted. */
     jobAge: Duration | undefined;
   };

@@ -13,11 +13,12 @@ export interface ScheduleClient<in Used = Job> {
    * old settings. To change a schedule together with your own rows, pass `{ schedule }` in `writes` instead.
    *
    * If `cron` and `timeZone` stay the same, no run is lost, even an overdue one. New times start from this call, and
-   * don't catch up. A run that is due within a minute of this call can be a minute late.
+   * don't catch up, and an overdue run of the old times is skipped with the reason `replaced`. A run that is due within
+   * a minute of this call can be a minute late.
    *
    * If your customers choose the expression, restrict their choice, because `* * * * *` makes 43,200 jobs a month.
    *
-   * @throws Failure `schedule-invalid` for a bad `key`, `cron` or `timeZone`
+   * @throws Failure `schedule-invalid` for a bad `key`, `cron` or `timeZone`, or if the key has another tenant's schedule
    * @throws Failure `input-invalid`, `input-too-large`, `group-id-invalid`, `limit-key-invalid`, `debounce-invalid`,
    * `tenant-invalid`, `tenant-closed` or `setting-unknown`. In all these cases, the saved schedule stays as it was.
    * @throws Failure `submit-in-transaction` inside a PostgreSQL transaction, whose rollback wouldn't undo the call

@@ -44,8 +44,16 @@ export interface DynamicRow
   readonly savedAt: Instant;
   /** When the schedule got its current `cron` and `timeZone`. Earlier times are not runs of this schedule. */
   readonly startsAt: Instant;
+  /** The earlier times that still had an overdue run when they were replaced, oldest first. */
+  readonly replaced?: readonly ReplacedTimes[];
   /** The time of the next run, which is the sort key of the index `due`. It can be too early after a save. */
   readonly dueAt: Instant;
+}
+
+/** The runs of this expression after `startsAt`, and up to `replacedAt`, are reported as skipped unless they were handled. */
+export interface ReplacedTimes extends Timing {
+  readonly startsAt: Instant;
+  readonly replacedAt: Instant;
 }
 
 /** A change may need several tries, because other callers can change the row between our read and our write. */
@@ -64,14 +72,17 @@ export async function readDynamicRow(store: Store, rowId: string): Promise<Dynam
 }
 
 /** Returns the time after which the schedule's next run comes. */
-export function findPosition(row: Pick<DynamicRow, 'startsAt' | 'handledUntil'>): Instant {
-  return Math.max(row.startsAt, row.handledUntil ?? 0) as Instant;
+export function findPosition(
+  { startsAt }: Pick<DynamicRow, 'startsAt'>,
+  handledUntil = 0,
+): Instant {
+  return Math.max(startsAt, handledUntil) as Instant;
 }
 
 export function buildSave(
   { clock, random }: SchedulePorts,
   settings: SavedSettings,
-  times: Pick<DynamicRow, 'startsAt' | 'dueAt'>,
+  times: Pick<DynamicRow, 'startsAt' | 'dueAt' | 'replaced'>,
 ): StoreWrite {
   const { tenant, ...others } = settings;
   const { name, key } = settings;
@@ -87,7 +98,7 @@ export function buildSave(
     // The relay has to see the schedule, to notice if the deployed job doesn't allow it.
     needsRelay: true,
   };
-  const remove = tenant === undefined ? ['ttl', 'tenant', 'tenantKey'] : ['ttl'];
+  const remove = ['ttl', ...['tenant', 'tenantKey', 'replaced'].filter((field) => !(field in set))];
   return { table: tables.jobs, key: dynamicRowKey(rowId), when: [], kind: 'update', set, remove };
 }
 
@@ -95,7 +106,7 @@ export function buildSave(
 export function buildRemoval({ clock, random }: SchedulePorts, rowId: string): StoreWrite {
   const set = { incarnation: random.ulid(), ttl: timeToLive(clock.now(), tombstoneRetention) };
   const remove = [
-    ...['name', 'key', 'cron', 'timeZone', 'input', 'tenant', 'savedAt', 'startsAt'],
+    ...['name', 'key', 'cron', 'timeZone', 'input', 'tenant', 'savedAt', 'startsAt', 'replaced'],
     ...['skippedRuns', 'lost', 'dueKey', 'dueAt', 'listKey', 'tenantKey', 'needsRelay'],
   ];
   return { table: tables.jobs, key: dynamicRowKey(rowId), when: [], kind: 'update', set, remove };

@@ -41,6 +41,7 @@ import {
   removeSchedule,
   type SavedSettings,
 } from './dynamic-row.ts';
+import { hasOverdueRun } from './schedule-state.ts';
 
 /**
  * The limit of a schedule's key, which leaves room for the rest of a run's job key. It also applies to the cron
@@ -136,21 +137,38 @@ function findRowId(jobName: string, key: unknown): string {
   return createScheduleRowId(jobName, checkText(jobName, 'key', key));
 }
 
-/** Builds the write that gives a row these settings. New times start now, and unchanged times keep their place. */
+/**
+ * Builds the write that gives a row these settings. New times start now, and unchanged times keep their place.
+ *
+ * @throws Failure `schedule-invalid` if the schedule belongs to another tenant
+ */
 function buildReplacement(
   ports: SchedulePorts,
   settings: SavedSettings,
   row: Row | undefined,
 ): StoreWrite {
   const old = parseDynamicRow(row);
+  if (old?.tenant !== undefined && settings.tenant !== undefined && old.tenant !== settings.tenant)
+    throw scheduleFailure(
+      `schedule ${JSON.stringify(settings.key)} of job "${settings.name}"`,
+      "belongs to another tenant. All tenants share a job's schedule keys, so include the tenant's id in the key",
+    );
   const hasSameTimes = old?.cron === settings.cron && old.timeZone === settings.timeZone;
   const startsAt = hasSameTimes ? old.startsAt : ports.clock.now();
   // A tombstone has `handledUntil` too.
-  const position = findPosition({
-    startsAt,
-    handledUntil: (row?.['handledUntil'] ?? 0) as Instant,
-  });
-  return buildSave(ports, settings, { startsAt, dueAt: findNextRunTime(settings, position) });
+  const handledUntil = row?.['handledUntil'] as Instant | undefined;
+  const earlier = [...(old?.replaced ?? [])];
+  if (old && !hasSameTimes)
+    earlier.push({
+      cron: old.cron,
+      timeZone: old.timeZone,
+      startsAt: old.startsAt,
+      replacedAt: startsAt,
+    });
+  const replaced = earlier.filter((times) => hasOverdueRun(times, handledUntil));
+  const [first = { ...settings, startsAt }] = replaced;
+  const dueAt = findNextRunTime(first, findPosition(first, handledUntil));
+  return buildSave(ports, settings, { startsAt, dueAt, ...(replaced.length > 0 && { replaced }) });
 }
 
 export function createScheduleView(row: DynamicRow): ScheduleView {
@@ -162,7 +180,7 @@ export function createScheduleView(row: DynamicRow): ScheduleView {
     timeZone,
     input: JSON.parse(row.input),
     tenant,
-    nextRunAt: findNextRunTime(row, findPosition(row)),
+    nextRunAt: findNextRunTime(row, findPosition(row, row.handledUntil)),
     lastJobKey: lastRunTime === undefined ? undefined : formatJobKey({ name }, lastRunTime),
     skippedRuns,
   };

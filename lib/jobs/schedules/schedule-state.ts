@@ -14,7 +14,8 @@ import {
 import type { Instant } from '../../core/time.ts';
 import type { JobDefinition } from '../definition/job-definition.ts';
 import type { DynamicSchedules } from '../definition/schedule-settings.ts';
-import { findPosition, isUnchanged, readDynamicRow } from './dynamic-row.ts';
+import { findNextRunTime } from './cron.ts';
+import { findPosition, isUnchanged, type ReplacedTimes, readDynamicRow } from './dynamic-row.ts';
 import type { Schedule } from './schedule.ts';
 import { parseScheduleRow, type ScheduleRow } from './schedule-rows.ts';
 
@@ -26,6 +27,8 @@ export interface ScheduleState {
   readonly row: ScheduleRow | undefined;
   /** When the index `due` says that the next run is. Only a dynamic schedule is in that index. */
   readonly dueAt?: Instant;
+  /** If it is set, `schedule` has the times that a save has replaced at this moment, and some of their runs are overdue. */
+  readonly replacedAt?: Instant | undefined;
   /** Builds an update of the row, which is refused if the row is no longer as it was read. */
   buildUpdate(change: ScheduleChange, nextRunTime: Instant): StoreWrite;
 }
@@ -50,13 +53,16 @@ export async function readDynamicState(
   const saved = await readDynamicRow(store, rowId);
   if (saved === undefined) return undefined;
   const { catchUp, overlap } = job.dynamicSchedules as DynamicSchedules;
-  const { cron, timeZone, dueAt } = saved;
+  const replaced = saved.replaced?.find((times) => hasOverdueRun(times, saved.handledUntil));
+  const times = replaced ?? saved;
+  const { cron, timeZone } = times;
   const name = formatDynamicName(saved.key);
   const id = formatScheduleId(job.name, name);
   return {
     schedule: { id, name, job, cron, timeZone, input: JSON.parse(saved.input), catchUp, overlap },
-    row: { ...saved, handledUntil: findPosition(saved) },
-    dueAt,
+    row: { ...saved, cron, timeZone, handledUntil: findPosition(times, saved.handledUntil) },
+    dueAt: saved.dueAt,
+    replacedAt: replaced?.replacedAt,
     buildUpdate: (change, nextRunTime) => ({
       table: tables.jobs,
       key: dynamicRowKey(rowId),
@@ -64,10 +70,14 @@ export async function readDynamicState(
       kind: 'update',
       ...change,
       set: { ...change.set, dueAt: nextRunTime },
-      // With this flag from the last save, each run would invoke the relay.
-      remove: ['needsRelay'],
+      // With the flag `needsRelay` from the last save, each run would invoke the relay.
+      remove: replaced ? ['needsRelay'] : ['needsRelay', 'replaced'],
     }),
   };
+}
+
+export function hasOverdueRun(times: ReplacedTimes, handledUntil: Instant | undefined): boolean {
+  return findNextRunTime(times, findPosition(times, handledUntil)) <= times.replacedAt;
 }
 
 /** Without this condition, a delayed write could move the schedule back, pass over runs, or count them twice. */

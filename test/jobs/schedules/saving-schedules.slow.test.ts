@@ -11,7 +11,7 @@ import {
   seconds,
 } from '../../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
-import { defineReport, input, request } from './dynamic-helpers.ts';
+import { defineReport, input, listSkips, request } from './dynamic-helpers.ts';
 
 /** Returns a client whose next write waits until `release` is called. With `isResent`, a copy is applied first. */
 function holdNextWrite({ backend }: LocalEnvironment, { isResent = false } = {}) {
@@ -62,6 +62,26 @@ describe('jobs.schedule', () => {
     await local.clock.advance(hours(25));
 
     expect(runs).toEqual(['ada 02T02:45']);
+  });
+
+  it('reports the overdue runs of each replaced time as skipped', async () => {
+    const { report, runs } = defineReport({ overlap: 'queue', catchUp: days(1) });
+    await using local = await startLocal({ jobs: [report] });
+    local.faults.outage('timer', hours(5));
+    for (const [cron, duration] of [
+      ['10 * * * *', hours(2)],
+      ['20 * * * *', minutes(30)],
+      ['20 * * * *', minutes(10)],
+      ['10 * * * *', minutes(140)],
+    ] as const) {
+      await local.jobs.schedule(report, request('ada', cron));
+      await local.clock.advance(duration);
+    }
+    await local.clock.advance(minutes(15));
+
+    expect(listSkips(local)).toEqual(['report/@ada 2 replaced', 'report/@ada 1 replaced']);
+    expect(runs).toEqual(['ada 01T03:10', 'ada 01T04:10', 'ada 01T05:10']);
+    expect(await local.jobs.getSchedule(report, 'ada')).toMatchObject({ skippedRuns: 3 });
   });
 
   it('gives its input to a run that is being submitted', async () => {

@@ -12,8 +12,7 @@ describe("a tenant's dynamic schedules", () => {
     const { report } = defineShopReport();
     await using local = await startLocal({ jobs: [report] });
     await local.jobs.schedule(report, request('acme', '0 5 * * *'));
-    await local.jobs.schedule(report, { ...request('acme', '0 5 * * *'), key: 'moved' });
-    await local.jobs.schedule(report, { ...request('other', '0 5 * * *'), key: 'moved' });
+    await local.jobs.schedule(report, request('other', '0 5 * * *'));
     await local.clock.advance(days(1));
 
     expect(await local.jobs.listSchedules(report, { tenant: 'acme' }).toArray()).toMatchObject([
@@ -28,6 +27,20 @@ describe("a tenant's dynamic schedules", () => {
     expect(() => local.jobs.listSchedules(defineReport().report, { tenant: 'acme' })).toThrow(
       'has no setting "tenant"',
     );
+  });
+
+  it("can't be replaced by another tenant that uses the same key", async () => {
+    const { report } = defineShopReport();
+    await using local = await startLocal({ jobs: [report] });
+    const nightly = (shop: string) => ({ ...request(shop, '0 5 * * *'), key: 'nightly' });
+    await local.jobs.schedule(report, nightly('acme'));
+    const advice = "include the tenant's id in the key";
+
+    await expect(local.jobs.schedule(report, nightly('other'))).rejects.toThrow(advice);
+    await expect(local.tables.commit([{ schedule: report, ...nightly('other') }])).rejects.toThrow(
+      advice,
+    );
+    expect(await local.jobs.getSchedule(report, 'nightly')).toMatchObject({ tenant: 'acme' });
   });
 
   it("skip their runs and can't be saved while it is closed, and continue once it is open", async () => {
