@@ -74,9 +74,9 @@ export async function readDynamicRow(store: Store, rowId: string): Promise<Dynam
 /** Returns the time after which the schedule's next run comes. */
 export function findPosition(
   { startsAt }: Pick<DynamicRow, 'startsAt'>,
-  handledUntil = 0,
+  handledUntil: Instant | undefined,
 ): Instant {
-  return Math.max(startsAt, handledUntil) as Instant;
+  return Math.max(startsAt, handledUntil ?? 0) as Instant;
 }
 
 export function buildSave(
