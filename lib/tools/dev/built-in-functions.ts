@@ -12,7 +12,7 @@ import { randomUUID } from 'node:crypto';
 import type { Context, SQSRecord } from 'aws-lambda';
 import { onAbort } from '../../core/invocation/on-abort.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
-import type { Backend } from '../../core/ports/backend.ts';
+import { type Backend, overrideBackend } from '../../core/ports/backend.ts';
 import type { Sender } from '../../core/ports/sender.ts';
 import { targets } from '../../core/stored/names.ts';
 import { addDuration, type Duration, elapsed, minutes, seconds, zero } from '../../core/time.ts';
@@ -89,9 +89,11 @@ export function runSchedules(
 ): Promise<void> {
   const dueMessages: string[] = [];
   const sender = collectDueSchedules(backend.sender, dueMessages);
+  // Spreading `backend` itself would lose the parts that are getters of its class.
+  const withSender = { ...overrideBackend(backend, {}), sender };
   // By default, an invocation stays alive to wait for the runs that become due in about the next minute, which would
   // hold up a reload. With `lookAhead: zero`, it submits only the runs that are already due, and returns.
-  const handler = scheduleHandler({ ...backend, sender }, { jobs, lookAhead: zero });
+  const handler = scheduleHandler(withSender, { jobs, lookAhead: zero });
   return invokeRepeatedly(settings, 'schedules', seconds(1), async (context) => {
     await handler({}, context);
     for (const body of dueMessages.splice(0))

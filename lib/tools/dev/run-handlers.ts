@@ -83,7 +83,8 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
 function startPeriodicWork(settings: HandlerSettings, backend: Backend): readonly Promise<void>[] {
   const { jobs = [], postgres } = settings.config;
   const loops: Promise<void>[] = [];
-  if (settings.plan.jobs.some(isScheduled)) loops.push(runSchedules(settings, backend, jobs));
+  if (settings.plan.jobs.some(isScheduled))
+    loops.push(runSchedules(settings, openBackend(settings, 'schedules').backend, jobs));
   if (postgres) {
     const wakeRelay = () => new Waker(() => ({ backend })).wake();
     loops.push(invokeRepeatedly(settings, postgres.name, postgres.interval, wakeRelay));

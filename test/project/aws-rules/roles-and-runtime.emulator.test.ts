@@ -219,7 +219,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       'queues pause returns',
     );
     const rare = await record(
-      'reindex --yes',
+      `reindex --yes ${config}`,
       'outbox replay chore of-api --yes',
       'jobs erase label of-api --reason asked --yes',
     );
