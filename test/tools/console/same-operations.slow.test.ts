@@ -17,6 +17,7 @@ const exceptions = {
   doctor: "It checks the resources rather than the work, with permissions beyond the console's.",
   reindex: 'It scans the jobs table, while the reads of a request of the console have a bound.',
   'jobs list --limit': 'The console has pages instead.',
+  'schedules list --limit': 'The console has pages instead.',
   'outbox list --limit': 'The console has pages instead.',
   'groups show --data': 'The console shows the error and the body after a click.',
 };

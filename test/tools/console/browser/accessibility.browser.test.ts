@@ -29,6 +29,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     'queue',
     'message-group',
     'schedules',
+    'schedule',
     'events',
     'tenant',
   ] as const;

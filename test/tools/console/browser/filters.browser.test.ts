@@ -21,7 +21,7 @@ it("shows each filter of the command line's lists", async () => {
   const url = await serve({ ...scene.dev, getSource: () => ({ ...source, database }) });
   const page = await openTab();
   const shown: string[] = [];
-  for (const name of ['jobs', 'dead-letters', 'events'] as const) {
+  for (const name of ['jobs', 'dead-letters', 'events', 'schedules'] as const) {
     await page.goto(url + sceneAddresses[name]);
     await page.locator('.freshness', { hasText: 'Live' }).waitFor();
     shown.push(

@@ -4,6 +4,7 @@ import type { LocalEnvironment } from '../../../../lib/local/index.ts';
 import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 import type { Source } from '../../../../lib/tools/operations/source.ts';
 import { startLocalSource } from '../../../support/local-source.ts';
+import { backup } from '../../cli/schedules.config.ts';
 import { sync } from '../../cli/tenants.config.ts';
 import { defineMarketplace } from './scene-jobs.ts';
 
@@ -22,6 +23,7 @@ export const sceneAddresses = {
   queue: 'queue?name=webhooks',
   'dead-letters': 'queue?name=mails',
   schedules: 'schedules',
+  schedule: 'schedule?name=backup&key=seller-4821',
   events: 'events',
   limit: 'limit?name=bank',
   tables: 'tables',
@@ -33,20 +35,25 @@ export type Scene = Awaited<ReturnType<typeof startScene>>;
 /**
  * Runs a marketplace in memory until it has every kind of problem. Its clock then stands still.
  *
- * @param options.hasTenants - adds a tenant that is being erased, which the address `tenant` needs
+ * @param options.hasTenants - adds a tenant that is being erased, and another with a schedule. The addresses `tenant`
+ * and `schedule` need these
  */
 export async function startScene({ hasTenants = false } = {}) {
   const market = defineMarketplace(
     (duration): Promise<void> => local.backend.clock.sleep(duration),
   );
   const { local, dev } = startLocalSource({
-    jobs: [...Object.values(market.jobs), ...(hasTenants ? [sync] : [])],
+    jobs: [...Object.values(market.jobs), ...(hasTenants ? [sync, backup] : [])],
     queues: Object.values(market.queues),
     workers: 4,
     now: new Date('2026-12-01T16:52:00Z'),
   });
   await causeProblems(local, market);
-  if (hasTenants) await eraseTenant(local, 'seller-7001');
+  if (hasTenants) {
+    await eraseTenant(local, 'seller-7001');
+    const times = { cron: '30 2 * * *', timeZone: 'Europe/Berlin' };
+    await local.jobs.schedule(backup, { key: 'seller-4821', ...times, input: { shop: 'seller-4821' } });
+  }
 
   const { queues, catalog } = dev.getSource();
   const place = { account: '123456789012', region: 'eu-central-1' };

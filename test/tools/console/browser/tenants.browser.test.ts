@@ -2,6 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { minutes, seconds } from '../../../../lib/index.ts';
 import { startLocalSource } from '../../../support/local-source.ts';
 import { defineIndexing } from '../../cli/indexing.config.ts';
+import { backup } from '../../cli/schedules.config.ts';
 import { jobs, sync } from '../../cli/tenants.config.ts';
 import { serve, useBrowser } from './open-console.ts';
 
@@ -41,6 +42,44 @@ it("leads from a job to its tenant, and cancels and erases only that tenant's jo
 
   expect((await local.jobs.getTenant(shop)).status).toBe('erasing');
   expect((await local.jobs.get(sync, 'foreign'))?.status).toBe('failed');
+});
+
+it("pages through a tenant's schedules, and removes one and then the others", async () => {
+  const key = '<b>Ada</b> & "Co"?x=1#%20+';
+  const { local, dev, source } = startLocalSource({ jobs: [backup] });
+  onTestFinished(async () => local[Symbol.asyncDispose]());
+  const save = (key: string, shop: string) =>
+    local.jobs.schedule(backup, { key, cron: '30 2 * * *', input: { shop, note: 'secret' } });
+  for (let i = 0; i < 26; i++) await save(`ada-${i}`, 'ada');
+  await local.clock.advance(seconds(1));
+  await save(key, 'ada');
+  await save('foreign', 'bob');
+  const url = await serve({ ...dev, getSource: () => ({ ...source, kind: 'deployment' }) });
+  const page = await openTab();
+  const main = page.getByRole('main');
+  const dialog = page.getByRole('dialog');
+
+  await page.goto(`${url}tenant?tenant=ada`);
+  await main.getByRole('link', { name: '27 schedules' }).click();
+  await main.getByRole('link', { name: 'Next page' }).click();
+  await main.getByRole('link', { name: key }).waitFor();
+  await main.getByRole('link', { name: key }).click();
+  await main.getByRole('button', { name: 'Show input' }).click();
+  await main.getByText('secret').waitFor();
+  await page.goBack();
+  await main.getByRole('row', { name: key }).getByRole('button', { name: 'Remove…' }).click();
+  await dialog.getByText('permanently deletes the schedule').waitFor();
+  await dialog.getByRole('button', { name: 'Remove', exact: true }).click();
+  await page.getByText('Removed the schedule').waitFor();
+  expect(await local.jobs.getSchedule(backup, key)).toBeUndefined();
+
+  await main.getByLabel('Job name').selectOption('backup');
+  await main.getByRole('button', { name: 'Remove all dynamic schedules…' }).click();
+  await dialog.getByLabel('to confirm').fill('26');
+  await dialog.getByRole('button', { name: 'Remove 26 schedules' }).click();
+  await page.getByText('Removed 26 of 26 schedules').waitFor();
+
+  expect(await Array.fromAsync(local.jobs.listSchedules(backup))).toMatchObject([{ key: 'foreign' }]);
 });
 
 it('offers nothing about tenants in a project without them', async () => {

@@ -15,7 +15,7 @@ export const tenantColumn: Column<ScheduleView> = {
 
 export const detailColumns: readonly Column<ScheduleView>[] = [
   { title: 'Cron', class: 'tight', render: ({ cron }) => <code>{cron}</code> },
-  { title: 'Time zone', render: ({ timeZone }) => timeZone },
+  { title: 'Time zone', class: 'tight', render: ({ timeZone }) => timeZone },
   { title: 'Next run', render: (schedule) => <NextRun {...schedule} /> },
   { title: 'Last run', render: (schedule) => <LastRun {...schedule} /> },
   { title: 'Lost runs', render: (schedule) => <LostRuns {...schedule} /> },
