@@ -31,6 +31,7 @@ jobs:
           - npm run simulate -- faults
           - npm run simulate -- faults --scenario debounce
           - npm run simulate -- faults --scenario tenants
+          - npm run simulate -- faults --scenario schedules
           # These only have to work. Their timings and files are thrown away.
           - npm run bench -- batch
           - npm run bench -- cold

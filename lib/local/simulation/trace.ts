@@ -11,10 +11,12 @@ import type { OutgoingMessage } from '../../core/ports/sender.ts';
 import type { Row, StoreWrite } from '../../core/ports/store.ts';
 import { listKeyValues } from '../../core/ports/table.ts';
 import { isJobRow } from '../../core/stored/job-keys.ts';
+import { isDynamicScheduleRow } from '../../core/stored/schedule-keys.ts';
 import { counterKey } from '../../core/stored/semaphore-keys.ts';
 import { isUserRecordField } from '../../core/stored/step-keys.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
+import { toFields } from '../../core/values/fields.ts';
 import { getStatus, type JobRow } from '../../jobs/row/job-row.ts';
 import { findCommitPoints } from '../faults/fault-points.ts';
 import type { TriggeredFault } from '../faults/faults.ts';
@@ -24,6 +26,8 @@ import {
   isDebounceRow,
   isProgressWrite,
   isRenewalWrite,
+  isScheduleRemoval,
+  isScheduleSave,
   isTenantRow,
   toRecordedJob,
 } from './recorded-writes.ts';
@@ -145,12 +149,16 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
   const write = commit.writes[index];
   if (write === undefined) return { target: 'store', text: 'writes nothing' };
   const job = toRecordedJob(commit.newRows[index] ?? commit.oldRows[index]);
+  if (isDynamicScheduleRow(write.key)) {
+    const text = `${formatScheduleWrite(commit, index)}${formatResult(commit, index)}`;
+    return { target: 'schedules', text };
+  }
   // The point says what the commit is for, such as `claim` or `complete`.
   const [point] = findCommitPoints(commit.writes);
   const others = commit.writes.length === 1 ? '' : ` with ${commit.writes.length - 1} more`;
   return {
     target: job === undefined ? `table ${write.table}` : `job ${job.name} ${job.key}`,
-    text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}${formatDebounceChanges(commit, index)}${formatTenantChange(commit)}`,
+    text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}${formatDebounceChanges(commit, index)}${formatTenantChange(commit)}${formatScheduleChanges(commit)}`,
     // These writes are bookkeeping. `mark-reconciled` records that a job has nothing left to send, and a counter row
     // hands out positions in a group, or start times under a rate limit.
     isDetail: point === 'mark-reconciled' || String(write.key['sk']).startsWith(counterKey),
@@ -222,6 +230,28 @@ function formatTenantChange({ writes, oldRows, newRows }: EffectOf<'commit'>): s
   const index = writes.findIndex(({ key }) => isTenantRow(key));
   const [before, after] = [oldRows, newRows].map((rows) => rows[index]?.['status'] ?? 'open');
   return before === after ? '' : `, and the tenant is now ${after}`;
+}
+
+/** Names the dynamic schedules that a job has saved or removed in its `writes`. */
+function formatScheduleChanges(commit: EffectOf<'commit'>): string {
+  if (commit.result.kind !== 'committed') return '';
+  const changes = commit.writes.map((write, index) =>
+    isScheduleSave(write) || isScheduleRemoval(write)
+      ? `, and ${formatScheduleWrite(commit, index)}`
+      : '',
+  );
+  return changes.join('');
+}
+
+function formatScheduleWrite({ writes, oldRows }: EffectOf<'commit'>, index: number): string {
+  const write = writes[index] as StoreWrite & { readonly kind: 'update' };
+  const { name, key, cron, timeZone } = { ...oldRows[index], ...write.set } as Row;
+  const schedule = name === undefined ? 'a missing schedule' : `schedule ${name} ${key}`;
+  if (isScheduleSave(write)) return `saves ${schedule} as "${cron}" in ${timeZone}`;
+  if (isScheduleRemoval(write)) return `removes ${schedule}`;
+  const skipped = toFields(write.add)['skippedRuns'];
+  if (skipped === undefined) return `records the next run of ${schedule}`;
+  return `skips ${skipped === 1 ? 'a run' : `${skipped} runs`} of ${schedule}`;
 }
 
 function formatRow(row: Row | undefined): string {

@@ -29,9 +29,10 @@ const newestJobMessage = 'only the newest job message';
 const noMissedNotification = 'a job never waits for a notification';
 const versionChanges = 'the version changes exactly';
 
-/** These protect semaphores, counters, child batches, debounce rows, tenants and the timer's postponement, which the model doesn't have. */
+/** These protect schedules, semaphores, counters, child batches, debounce rows, tenants and the timer's postponement, which the model doesn't have. */
 export const guardsOutsideModel = [
   'schedule-position',
+  'schedule-unchanged',
   'slot-free',
   'slot-holder',
   'slot-released',

@@ -1,9 +1,10 @@
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { debounceCases } from './checkers/check-debounce.ts';
+import { scheduleCases } from './checkers/check-schedules.ts';
 import { tenantCases } from './checkers/check-tenants.ts';
 import { coveredByTests } from './covered-by-tests.ts';
 import { listSourceCounters } from './instrument.ts';
-import type { ScenarioName } from './scenarios.ts';
+import { type ScenarioName, scenarios } from './scenarios.ts';
 import { scenarioCases } from './tenants/inspector.ts';
 
 /** How often each case occurred, by names such as `fault crash` or `guard version`. */
@@ -12,8 +13,13 @@ export type Counts = Readonly<Record<string, number>>;
 /** Shorter runs may miss a rare case by chance, so their coverage is not checked. */
 export const minSeedsForCoverage = 2_000;
 
-/** The scenarios `debounce` and `tenants` have fewer cases to reach. */
-export const minSeedsByScenario = { mixed: minSeedsForCoverage, debounce: 1_000, tenants: 500 };
+/** The other scenarios have fewer cases to reach. */
+export const minSeedsByScenario = {
+  mixed: minSeedsForCoverage,
+  debounce: 1_000,
+  tenants: 500,
+  schedules: 500,
+};
 
 const responses = [
   'commit committed',
@@ -43,14 +49,29 @@ const isTenantCase = (name: string): boolean =>
   /^result jobs\/(tenants\/|client\/cancel-group |handler\/run-job cancelled$)/.test(name) ||
   name === 'guard bookmark-behind';
 
+const isScheduleCase = (name: string): boolean =>
+  name.startsWith('result jobs/schedules/due-schedules ') || name === 'guard schedule-unchanged';
+
+/** For each scenario but `mixed`, the cases in the source that only it can reach, and the cases that it counts. */
+const ownCases = {
+  debounce: { isOwnCase: isDebounceCase, counted: debounceCases },
+  tenants: { isOwnCase: isTenantCase, counted: [...tenantCases, ...scenarioCases] },
+  schedules: {
+    isOwnCase: isScheduleCase,
+    counted: [...scheduleCases, 'seeds-across-clock-change'],
+  },
+};
+
 /** Lists the cases that a scenario is meant to reach. */
 function listCasesOf(scenario: ScenarioName): readonly string[] {
   if (scenario === 'mixed')
-    return listCases().filter((name) => !isDebounceCase(name) && !isTenantCase(name));
-  const isOwnCase = scenario === 'debounce' ? isDebounceCase : isTenantCase;
-  const counted = scenario === 'debounce' ? debounceCases : [...tenantCases, ...scenarioCases];
+    return listCases().filter(
+      (name) => !Object.values(ownCases).some(({ isOwnCase }) => isOwnCase(name)),
+    );
+  const { isOwnCase, counted } = ownCases[scenario];
+  const faults = scenarios[scenario].faults.map((fault) => `fault ${fault}`);
   return [
-    ...listCases().filter((name) => isOwnCase(name) || name.startsWith('fault ')),
+    ...listCases().filter((name) => isOwnCase(name) || faults.includes(name)),
     ...counted.map((name) => `${scenario} ${name}`),
   ];
 }
@@ -93,6 +114,7 @@ const headings = {
   telemetry: 'Telemetry events',
   debounce: 'Debouncing',
   tenants: 'Tenants',
+  schedules: 'Dynamic schedules',
 };
 
 const lineWidth = 110;

@@ -34,8 +34,8 @@ export function parseFlags(args: readonly string[]) {
 }
 
 function parseScenario(text: string): ScenarioName {
-  if (text === 'mixed' || text === 'debounce' || text === 'tenants') return text;
-  throw new Error(`--scenario must be mixed, debounce or tenants, got "${text}"`);
+  if (Object.hasOwn(minSeedsByScenario, text)) return text as ScenarioName;
+  throw new Error(`--scenario must be mixed, debounce, tenants or schedules, got "${text}"`);
 }
 
 function parseInteger(flag: string, text: string, min: number, max = 1e9): number {

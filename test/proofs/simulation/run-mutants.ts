@@ -9,6 +9,7 @@ import { mutants } from './mutants.ts';
 import { type SeedReport, startWorker } from './run-seeds.ts';
 import { findTurn } from './scenario/workloads.ts';
 import { type ScenarioName, scenarios } from './scenarios.ts';
+import { scheduleMutants } from './schedules/mutants.ts';
 import { tenantMutants } from './tenants/mutants.ts';
 
 const lastSeed = 20_000;
@@ -48,6 +49,7 @@ async function findCatches(mutant: string): Promise<readonly SeedReport[]> {
 }
 
 function chooseScenario(mutant: string): ScenarioName {
+  if (mutant in scheduleMutants) return 'schedules';
   if (mutant in tenantMutants) return 'tenants';
   return mutant in debounceMutants ? 'debounce' : 'mixed';
 }

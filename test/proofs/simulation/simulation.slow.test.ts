@@ -60,7 +60,7 @@ describe('npm run simulate', () => {
     [['--seeds', '0'], '--seeds must be an integer from 1 to 10000000, got "0"'],
     [['--seed', 'x'], '--seed must be an integer from 0 to 1000000000, got "x"'],
     [['--threads', '65'], '--threads must be an integer from 1 to 64, got "65"'],
-    [['--scenario', 'x'], '--scenario must be mixed, debounce or tenants, got "x"'],
+    [['--scenario', 'x'], '--scenario must be mixed, debounce, tenants or schedules, got "x"'],
     [['--trace'], 'it needs --seed N or --plan FILE'],
     [['--sedes', '3'], "Unknown option '--sedes'"],
   ])('rejects %j', (args, message) => {

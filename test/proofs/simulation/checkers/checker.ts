@@ -2,6 +2,7 @@ import type { JobId } from '../../../../lib/core/ids.ts';
 import { jobRowKey } from '../../../../lib/core/stored/job-keys.ts';
 import { tables } from '../../../../lib/core/stored/names.ts';
 import type { TelemetryEvent } from '../../../../lib/core/telemetry/telemetry-event.ts';
+import type { Instant } from '../../../../lib/core/time.ts';
 import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { Faults } from '../../../../lib/local/faults/faults.ts';
@@ -14,6 +15,8 @@ export interface Checker {
   /** Runs after `checkEffect`, for each existing job that a commit has changed. */
   checkJobChange?(change: JobChange): string | undefined;
   checkTelemetry?(event: TelemetryEvent): string | undefined;
+  /** Runs when the schedules are stopped, and should have handled each run up to `end`. */
+  checkCaughtUp?(end: Instant): string | undefined;
   /** Runs once no work is left. */
   checkEnd?(): string | undefined;
 }

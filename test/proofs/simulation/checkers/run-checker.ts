@@ -15,14 +15,23 @@ import { createLeaseChecker, createOutageChecker } from './check-leases.ts';
 import * as outbox from './check-outbox.ts';
 import { createDeletionChecker, createExpiryChecker } from './check-retention.ts';
 import { rowChecker } from './check-rows.ts';
+import { DynamicScheduleChecker, type FindNextRun } from './check-schedules.ts';
 import * as semaphores from './check-semaphores.ts';
 import { createStepChecker } from './check-steps.ts';
 import { createTenantCheckers } from './check-tenants.ts';
 import { createScheduleChecker, createWakeUpChecker } from './check-timer.ts';
 import type { Checker, JobChange } from './checker.ts';
 
-/** Passes the effects and telemetry of a run to all checkers, and counts the effects to show which paths the run covered. */
-export function createRunChecker(parts: LocalParts, count: (name: string) => void): Inspector {
+/**
+ * Passes the effects and telemetry of a run to all checkers, and counts the effects to show which paths the run covered.
+ *
+ * @param findNextRun - computes the expected times of dynamic schedules. By default, lanekeeper's own function does
+ */
+export function createRunChecker(
+  parts: LocalParts,
+  count: (name: string) => void,
+  findNextRun?: FindNextRun,
+): Inspector {
   const checkers: readonly Checker[] = [
     rowChecker,
     createDebounceChecker(parts, count),
@@ -36,6 +45,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     createStepChecker(parts),
     createWakeUpChecker(parts),
     ...parts.schedules.map((schedule) => createScheduleChecker(parts, schedule)),
+    ...(parts.dueSchedulesMapping ? [new DynamicScheduleChecker(parts, count, findNextRun)] : []),
     createExpiryChecker(parts),
     createDeletionChecker(parts),
     semaphores.createGroupLockChecker(parts),
@@ -69,6 +79,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
       for (const checker of checkers) violation ??= checker.checkTelemetry?.(event);
       return violation;
     },
+    checkCaughtUp: (end) => checkers.map((checker) => checker.checkCaughtUp?.(end)).find(Boolean),
     checkIdle: () => semaphores.findStalledSemaphore(parts),
     checkEnd: async (hasWaitedForSweep) =>
       (await checkEndState(parts, hasWaitedForSweep))[0] ??
