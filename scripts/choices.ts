@@ -167,6 +167,10 @@ const benchmarks = {
     roundsUsage,
   ),
   postgres: choice('the outbox in Postgres', `${node} bench/postgres/main.ts`),
+  schedules: choice('many schedules of the same minute', `${node} bench/schedules/main.ts`, {
+    args: '[SCHEDULES…]',
+    details: ['SCHEDULES is the number of schedules in one run (default 1000 10000 100000).'],
+  }),
   tenants: choice('closing and erasing a large tenant', `${node} bench/tenants/main.ts`, {
     args: '[JOBS…]',
     details: ["JOBS is the number of the tenant's jobs in one run (default 10000 100000)."],

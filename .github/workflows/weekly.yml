@@ -39,6 +39,7 @@ jobs:
           - npm run bench -- debounce
           - npm run bench -- latency
           - npm run bench -- postgres
+          - npm run bench -- schedules
           - npm run bench -- tenants
           - npm run bench -- worker
           - npm run docs -- costs && npm run docs -- settings && npm run docs -- telemetry && npm run docs -- pictures

@@ -3,8 +3,8 @@
 import { days, minutes, seconds, tenantAction } from 'lanekeeper';
 import { tables } from '../../lib/core/stored/names.ts';
 import { tenantRowKey } from '../../lib/core/stored/tenant-keys.ts';
+import { countRequests, subtract, type Usage } from '../usage.ts';
 import { largeTenant, Shop } from './shop.ts';
-import { countRequests, subtract, type Usage } from './usage.ts';
 
 interface Phase {
   /** How long the tenant took to reach the action's status. */

@@ -2,10 +2,10 @@
 // memory grow faster than the number of jobs, or if an action delays another tenant's job by more than a minute.
 import { exitWithError, showProgress } from '../../scripts/process.ts';
 import { roundTo } from '../measure.ts';
+import { calculateDollars, countRequests, type Usage } from '../usage.ts';
 import { closeAndErase, type Result } from './close-and-erase.ts';
 import { measureSearch, measureSetting } from './overheads.ts';
 import { jobKinds } from './shop.ts';
-import { calculateDollars, countRequests, type Usage } from './usage.ts';
 
 const actions = ['close', 'erase'] as const;
 const maxDelaySeconds = 60;

@@ -2,7 +2,7 @@
 
 import { days, defineJob, minutes, seconds, tenantAction } from 'lanekeeper';
 import * as v from 'valibot';
-import { type Deployment, deploy, subtract, type Usage } from './usage.ts';
+import { type Deployment, deploy, subtract, type Usage } from '../usage.ts';
 
 const input = v.object({ shop: v.string() });
 const run = async () => {};

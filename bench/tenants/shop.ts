@@ -3,7 +3,7 @@
 import { type Duration, days, defineJob, hours, minutes, seconds } from 'lanekeeper';
 import * as v from 'valibot';
 import { milliseconds } from '../../lib/core/time.ts';
-import { type Deployment, deploy } from './usage.ts';
+import { type Deployment, deploy } from '../usage.ts';
 
 export const largeTenant = 'large';
 

@@ -1,16 +1,16 @@
 // Starts an app in memory with the settings of a deployment, and counts what AWS would charge for.
 
 import { hours, type Job, minutes } from 'lanekeeper';
-import type { Backend } from '../../lib/core/ports/backend.ts';
-import type { Row, RowQuery } from '../../lib/core/ports/store.ts';
-import { targets } from '../../lib/core/stored/names.ts';
-import { milliseconds } from '../../lib/core/time.ts';
-import { countRowBytes } from '../../lib/core/values/dynamodb-json.ts';
-import type { LocalParts } from '../../lib/local/assemble.ts';
-import type { LambdaFunction } from '../../lib/local/compute/lambda-function.ts';
-import { price } from '../../scripts/costs/idle-cost.ts';
-import { startMetered } from '../../test/jobs/scenarios/helpers.ts';
-import { sum } from '../measure.ts';
+import type { Backend } from '../lib/core/ports/backend.ts';
+import type { Row, RowQuery } from '../lib/core/ports/store.ts';
+import { targets } from '../lib/core/stored/names.ts';
+import { milliseconds } from '../lib/core/time.ts';
+import { countRowBytes } from '../lib/core/values/dynamodb-json.ts';
+import type { LocalParts } from '../lib/local/assemble.ts';
+import type { LambdaFunction } from '../lib/local/compute/lambda-function.ts';
+import { price } from '../scripts/costs/idle-cost.ts';
+import { startMetered } from '../test/jobs/scenarios/helpers.ts';
+import { sum } from './measure.ts';
 
 const requestKinds = ['reads', 'queries', 'writes', 'queueRequests', 'eventRequests'] as const;
 const pricedUnits = [
@@ -46,10 +46,13 @@ export function deploy(jobs: readonly Job[]) {
   countStoreRequests(parts, usage);
   countInvocations(parts, usage);
   const readUsage = (): Usage => ({ ...usage, writeUnits: local.meter.writeUnits });
-  return Object.assign(local, { network, readUsage });
+  return Object.assign(local, { network, counters: usage, readUsage });
 }
 
 export const subtract = (a: Usage, b: Usage): Usage => buildUsage((unit) => a[unit] - b[unit]);
+
+export const divide = (usage: Usage, count: number): Usage =>
+  buildUsage((unit) => usage[unit] / count);
 
 export const countRequests = (usage: Usage): number => sum(requestKinds.map((kind) => usage[kind]));
 
@@ -62,7 +65,7 @@ function buildUsage(count: (unit: keyof Usage) => number): Usage {
 }
 
 /** SQS and SNS take up to ten messages in a request. */
-function countSends(backend: Backend, usage: Usage): Backend {
+export function countSends(backend: Backend, usage: Usage): Backend {
   const { sender } = backend;
   return {
     ...backend,
