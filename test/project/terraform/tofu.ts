@@ -20,6 +20,8 @@ const overrides = [overrideProvider('aws', '6.46.0'), overrideProvider('archive'
 export async function initTofu(folder: string, endpoint: string): Promise<Tofu> {
   const env = {
     HOME: folder,
+    // Each command loads the schema of all AWS resources, and by default Go spends a third of that time on garbage.
+    GOGC: '400',
     AWS_ENDPOINT_URL: endpoint,
     AWS_REGION: target.region,
     AWS_ACCESS_KEY_ID: target.account,

@@ -1,19 +1,16 @@
 // Plans the module's variables alone, which needs no provider, with builds that were made in different shells.
 
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { toFields } from '../../../lib/core/values/fields.ts';
 import { runCli } from '../../support/cli.ts';
+import { planVariables } from './plan-variables.ts';
 import { alarmTopicArn, copySample } from './project.ts';
-import { program } from './tofu.ts';
 
 type Variables = Record<string, string | null | undefined>;
-
-const variablesFile = 'infra/terraform/modules/lanekeeper/variables.tf';
 
 /** @param code - runs on import, and defines the job's `settings` */
 function createProject(code: string) {
@@ -24,13 +21,8 @@ function createProject(code: string) {
       export const reminders = lk.defineJob({ name: 'reminders', input: z.null(), ...settings, run: async () => void process.env.LOG_LEVEL });`,
     'lanekeeper.config.ts':
       "import { reminders } from './job.ts'; export default { jobs: [reminders] };",
-    'module/main.tf': `locals { manifest = jsondecode(file("\${var.build_dir}/manifest.json")) }`,
   };
-  mkdirSync(join(cwd, 'module'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
-  copyFileSync(variablesFile, join(cwd, 'module/variables.tf'));
-  const run = (...args: string[]) =>
-    spawnSync(program, [...args, '-no-color'], { cwd, env: { HOME: cwd }, encoding: 'utf8' });
   const readFile = (name: string): string => readFileSync(join(cwd, name), 'utf8');
   return {
     readFile,
@@ -41,22 +33,13 @@ function createProject(code: string) {
     plan(environment: Variables, ofFunction: Variables = {}, unchecked: string[] = []): string {
       const format = (variables: Variables) =>
         JSON.stringify(variables).replace('"UNKNOWN"', 'terraform_data.api.id');
-      writeFileSync(
-        join(cwd, 'main.tf'),
-        `resource "terraform_data" "api" {}
-        module "lanekeeper" {
-          source          = "./module"
-          name            = "shop"
-          build_dir       = ".lanekeeper/build"
-          alarm_topic_arn = "${alarmTopicArn}"
-          unchecked_variables = ${JSON.stringify(unchecked)}
-          environment     = sensitive(${format(environment)})
-          functions       = { job-reminders = { environment = ${format(ofFunction)} } }
-        }`,
+      return planVariables(
+        cwd,
+        `alarm_topic_arn     = "${alarmTopicArn}"
+        unchecked_variables = ${JSON.stringify(unchecked)}
+        environment         = sensitive(${format(environment)})
+        functions           = { job-reminders = { environment = ${format(ofFunction)} } }`,
       );
-      run('get');
-      const { status, stderr } = run('plan');
-      return status === 0 ? '' : `refused: ${stderr.replace(/\s+/g, ' ')}`;
     },
   };
 }
