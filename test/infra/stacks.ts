@@ -111,11 +111,14 @@ export const queueStack = memoize(() => {
 
 export const workerStack = memoize(() => synthesizeWorker({}));
 
+/** Even with `stackTraces: false`, CDK records where each resource is created, which slows down a synthesis. */
+export const withoutStackTraces = { 'aws:cdk:disable-creation-stack-traces': true };
+
 export function createApp(context: Record<string, unknown> = {}): App {
   return new App({
     stackTraces: false,
     treeMetadata: false,
-    context: { 'aws:cdk:bundling-stacks': [], ...context },
+    context: { 'aws:cdk:bundling-stacks': [], ...withoutStackTraces, ...context },
   });
 }
 

@@ -29,6 +29,7 @@ import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
 import { createZip } from '../../aws/support/zip.ts';
 import { env } from '../../infra/company-stacks.ts';
 import { formatValue } from '../../infra/permissions.ts';
+import { withoutStackTraces } from '../../infra/stacks.ts';
 import {
   type AccessRequest,
   findRefused,
@@ -106,7 +107,7 @@ export class Account {
     const flags = { '@aws-cdk/core:validateAgainstDefaultRules': true };
     return new App({
       outdir,
-      context: { ...flags, ...context },
+      context: { ...flags, ...withoutStackTraces, ...context },
       stackTraces: false,
       treeMetadata: false,
     });
