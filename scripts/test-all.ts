@@ -74,6 +74,8 @@ mkdirSync('reports', { recursive: true });
 // The steps start hundreds of Node processes. With shared compiled code, each starts in half the time.
 const compileCache = mkdtempSync(join(tmpdir(), 'lanekeeper-compiled-'));
 process.env['NODE_COMPILE_CACHE'] = compileCache;
+// The compiler and esbuild are written in Go. With this value, they use more memory and collect garbage less often.
+process.env['GOGC'] = '400';
 const times: { readonly command: string; readonly seconds: number }[] = [];
 const results = await Promise.all(lanes.map(runLane));
 rmSync(compileCache, { recursive: true, force: true });
