@@ -63,7 +63,12 @@ const suites = {
     `${node} scripts/emulators/docker.ts test`,
     emulatorUsage,
   ),
-  packed: choice('the packed package, installed into new projects', vitest('packed'), vitestUsage),
+  packed: choice(
+    'the packed package, installed into new projects',
+    // Deleting the starter that the tests share can take longer than the default of 10 seconds.
+    `${vitest('packed')} --teardownTimeout=120000`,
+    vitestUsage,
+  ),
   browser: choice('the console in Chromium', vitest('browser'), vitestUsage),
   site: choice('the links and the accessibility of the built site', vitest('site'), vitestUsage),
   kill: choice(

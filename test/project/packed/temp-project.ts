@@ -2,10 +2,12 @@ import { type ChildProcessWithoutNullStreams, execFile, execSync, spawn } from '
 import { once } from 'node:events';
 import {
   cpSync,
+  existsSync,
   globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -37,6 +39,8 @@ export class TempProject {
   writeFile(name: string, content: string | object): void {
     const path = join(this.folder, name);
     mkdirSync(dirname(path), { recursive: true });
+    // The file may be a hard link that `createStarter` has shared with other projects.
+    rmSync(path, { force: true });
     writeFileSync(
       path,
       typeof content === 'string' ? content : JSON.stringify(content, undefined, 2),
@@ -79,11 +83,22 @@ export class TempProject {
     await this.shell(`cd ../tools && npm install ${packages.join(' ')}`);
   }
 
-  /** Creates a project with `lanekeeper init` from the packed package, and installs its dependencies. */
+  /**
+   * Creates a project with `lanekeeper init` from the packed package, and installs its dependencies. Only the first
+   * project of a run does that work. Later projects get hard links to its files, so change them only with `writeFile`.
+   */
   async createStarter(): Promise<void> {
+    const shared = join(dirname(inject('tarball')), 'starter');
+    if (existsSync(shared)) return linkFiles(shared, this.#parent);
+
     await this.installTools('--legacy-peer-deps', inject('tarball'));
     await this.run('lanekeeper', 'init', '--from', inject('tarball'));
     await this.install();
+
+    const incomplete = mkdtempSync(`${shared}-`);
+    await linkFiles(this.#parent, incomplete);
+    // Another test file may have installed the starter meanwhile.
+    if (!existsSync(shared)) renameSync(incomplete, shared);
   }
 
   /** Creates a project with `lanekeeper init`, and gives it the files of a guide instead of the starter's tests. */
@@ -179,6 +194,10 @@ export function readPage(path: string) {
       return command;
     },
   };
+}
+
+async function linkFiles(source: string, target: string): Promise<void> {
+  await execute('cp', ['-al', `${source}/.`, target]);
 }
 
 function watchProcess(child: ChildProcessWithoutNullStreams) {
