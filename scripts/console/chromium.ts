@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs';
 import { installDebianPackages } from '../debian.ts';
 
+/** The headless shell comes first, because the full browser also renders its toolbar for each tab that a test opens. */
 const usualPaths = [
+  '/usr/bin/chromium-headless-shell',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
   '/usr/bin/google-chrome',
@@ -15,7 +17,8 @@ const usualPaths = [
  * If there is no browser and the script runs as root on Debian, it installs Chromium and a font.
  */
 export function findOrInstallChromium(): string {
-  if (findChromium() === undefined) installDebianPackages('chromium', 'fonts-liberation');
+  if (findChromium() === undefined)
+    installDebianPackages('chromium-headless-shell', 'fonts-liberation');
   const path = findChromium();
   if (path !== undefined) return path;
   throw new Error('Chromium was not found. Install it, or set CHROMIUM to the path of Chrome');
