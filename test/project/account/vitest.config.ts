@@ -9,6 +9,8 @@ export default defineConfig({
     testTimeout: 600_000,
     hookTimeout: 600_000,
     isolate: false,
+    // Each check starts Vitest again. Node.js loads the sources sooner by itself than after Vite has transformed them.
+    experimental: { viteModuleRunner: false },
     reporters: ['dot', 'json'],
   },
 });
