@@ -1,7 +1,11 @@
 // Node loads this before each function. It appends every call of the AWS SDK to a file.
 
 import { appendFileSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+
+// Node would save its compiled code when the process exits, but the emulator kills the process.
+flushCompileCache();
 
 const baseClient = Object.getPrototypeOf(DynamoDBClient.prototype);
 const { send } = baseClient;
