@@ -16,7 +16,7 @@ import { getDefinition } from '../../../../lib/jobs/definition/job-definition.ts
 import type { DynamicSchedules } from '../../../../lib/jobs/definition/schedule-settings.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { findNextRunTime, type Timing } from '../../../../lib/jobs/schedules/cron.ts';
-import type { DynamicRow } from '../../../../lib/jobs/schedules/dynamic-row.ts';
+import type { DynamicRow, ReplacedTimes } from '../../../../lib/jobs/schedules/dynamic-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { Effect, EffectOf } from '../../../../lib/local/recorder.ts';
 import {
@@ -53,6 +53,8 @@ interface Ledger {
   /** The time of the last run that was submitted or skipped, and the time from which the current times count. */
   handledUntil: number;
   startsAt: number;
+  /** The schedule's earlier times. Each of their runs that was due before their replacement must be reported too. */
+  replaced: readonly ReplacedTimes[];
   /** The job of the last submitted run, and when that job first ended. */
   lastJob?: { readonly id: JobRow['id']; endedAt: number };
 }
@@ -130,7 +132,7 @@ export class DynamicScheduleChecker implements Checker {
 
     // DynamoDB deletes a tombstone after a day, and the schedule then starts from nothing.
     const known = before && this.#ledgers.get(write.key['pk']);
-    const ledger = known ?? { changedAt: 0, handledUntil: 0, startsAt: 0 };
+    const ledger = known ?? { changedAt: 0, handledUntil: 0, startsAt: 0, replaced: [] };
     this.#ledgers.set(write.key['pk'], ledger);
     if (!isChange) return this.#checkProgress(commit, ledger, before, after);
 
@@ -174,8 +176,14 @@ export class DynamicScheduleChecker implements Checker {
     // read and the commit, the save's times start where they would have started without the other change.
     const hasReadEarlier =
       ledger.changedAt + tolerance >= row.savedAt || hadFault(this.#parts, 'freeze');
-    if (writes.length > 1 && hasReadEarlier) ledger.startsAt = row.startsAt;
-    else if (!hasSameTimes) ledger.startsAt = row.savedAt;
+    if (writes.length > 1 && hasReadEarlier) {
+      ledger.startsAt = row.startsAt;
+      ledger.replaced = row.replaced ?? [];
+    } else if (!hasSameTimes) {
+      const times = { startsAt: ledger.startsAt as Instant, replacedAt: row.savedAt };
+      ledger.replaced = old ? [...ledger.replaced, { ...old, ...times }] : [];
+      ledger.startsAt = row.savedAt;
+    }
     ledger.settings = row;
   }
 
@@ -199,12 +207,14 @@ export class DynamicScheduleChecker implements Checker {
     if (until === ledger.handledUntil && job === undefined && skipped === 0) return undefined;
 
     const runTimes = this.#listOpenRuns(ledger, until);
+    const isReplaced = this.#listReplacedRuns(ledger).includes(until);
+    if (isReplaced && skipped === 0) return `${commit.actor} submitted a run of replaced times`;
     const handled = Math.max(1, skipped + (job ? 1 : 0));
     ledger.handledUntil = until;
     const problem =
       this.#checkTimes(commit, ledger, runTimes, handled) ??
       (skipped > 0
-        ? this.#checkSkip(commit, ledger, settings, runTimes)
+        ? this.#checkSkip(commit, ledger, settings, { runTimes, isReplaced })
         : this.#checkRun(ledger, settings, until, job));
     return problem && `schedule ${formatId(settings)} ${problem} (${formatIsoTime(until)})`;
   }
@@ -240,7 +250,12 @@ export class DynamicScheduleChecker implements Checker {
     return wasClosed ? 'submitted a job although its tenant was closed' : undefined;
   }
 
-  #checkSkip(commit: Commit, ledger: Ledger, settings: DynamicRow, runTimes: readonly Instant[]) {
+  #checkSkip(
+    commit: Commit,
+    ledger: Ledger,
+    settings: DynamicRow,
+    { runTimes, isReplaced }: { runTimes: readonly Instant[]; isReplaced: boolean },
+  ) {
     for (const _ of runTimes) this.#count('runs-skipped');
     const { catchUp, overlap } = this.#getRules(settings);
     const schedule = formatId(settings);
@@ -251,6 +266,7 @@ export class DynamicScheduleChecker implements Checker {
     const truths: Record<SkipReason, boolean> = {
       late: last + catchUp < now,
       missed: overlap === 'skip' && this.#findNext(settings, last) <= now,
+      replaced: isReplaced,
       overlap: overlap === 'skip' && heldUntil(ledger.lastJob?.endedAt),
       'tenant-closed': heldUntil(this.#closures.get(settings.tenant)?.end),
       'input-invalid': this.#failedSchedules.has(schedule),
@@ -273,11 +289,27 @@ export class DynamicScheduleChecker implements Checker {
   }
 
   /** Lists the runs up to `end` that have been neither submitted nor skipped. */
-  #listOpenRuns({ settings, handledUntil, startsAt }: Ledger, end: number): readonly Instant[] {
+  #listOpenRuns(ledger: Ledger, end: number): readonly Instant[] {
+    const { settings, handledUntil, startsAt } = ledger;
     if (settings === undefined) return [];
+    const earlier = this.#listReplacedRuns(ledger);
+    const current = this.#listRuns(settings, Math.max(handledUntil, startsAt, ...earlier), end);
+    return [...earlier.filter((runTime) => runTime <= end), ...current];
+  }
+
+  #listReplacedRuns({ replaced, handledUntil }: Ledger): readonly Instant[] {
     const runTimes: Instant[] = [];
-    let runTime = this.#findNext(settings, Math.max(handledUntil, startsAt) as Instant);
-    for (; runTime <= end; runTime = this.#findNext(settings, runTime)) runTimes.push(runTime);
+    for (const times of replaced) {
+      const after = Math.max(handledUntil, times.startsAt, ...runTimes);
+      runTimes.push(...this.#listRuns(times, after, times.replacedAt));
+    }
+    return runTimes;
+  }
+
+  #listRuns(timing: Timing, after: number, end: number): readonly Instant[] {
+    const runTimes: Instant[] = [];
+    let runTime = this.#findNext(timing, after as Instant);
+    for (; runTime <= end; runTime = this.#findNext(timing, runTime)) runTimes.push(runTime);
     return runTimes;
   }
 
@@ -288,7 +320,9 @@ export class DynamicScheduleChecker implements Checker {
 }
 
 function findNewJob({ oldRows, newRows }: Commit): JobRow | undefined {
-  return newRows.map((row, index) => (oldRows[index] ? undefined : toRecordedJob(row))).find(Boolean);
+  return newRows
+    .map((row, index) => (oldRows[index] ? undefined : toRecordedJob(row)))
+    .find(Boolean);
 }
 
 const countSkippedRuns = (row: Row | undefined): number => Number(row?.['skippedRuns'] ?? 0);

@@ -16,6 +16,7 @@ export type SkipReason = Report['reason'];
 export const skipCases = [
   'reported-late',
   'reported-missed',
+  'reported-replaced',
   'reported-overlap',
   'reported-tenant-closed',
 ] as const;

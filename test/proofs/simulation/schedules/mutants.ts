@@ -28,6 +28,9 @@ export const scheduleMutants: Mutants = {
     { file: manager, find: 'hasSameTimes ? old.startsAt', replace: 'old ? old.startsAt' },
   ],
 
+  // New times drop the overdue runs of the old times without a report.
+  'replaced-runs-vanish': [{ file: manager, find: 'replaced.length > 0 &&', replace: 'false &&' }],
+
   // A schedule that is created again doesn't wait for its unfinished job.
   'removal-forgets-last-run': [
     { file: row, find: "...['skippedRuns', ", replace: "...['lastRunTime', 'skippedRuns', " },

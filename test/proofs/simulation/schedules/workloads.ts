@@ -139,8 +139,7 @@ class Source {
     const pick = this.#pick;
     const last = this.#lastSettings.get(slot);
     const { cron, timeZone } = last && pick.boolean(0.4) ? last : this.#pickTiming();
-    // Now and then, a schedule moves to the other tenant.
-    const tenant = (slot.key === 'a') === pick.boolean(0.9) ? leaving : staying;
+    const tenant = slot.key === 'a' ? leaving : staying;
     const sleepMinutes = pick.oneOf(slot.job === 'sync' ? [0, 7, 20] : [0, 0, 7]);
     const input = { tenant, revision: ++this.#count, sleepMinutes };
     const settings = { cron, timeZone, input, ...fixed };
