@@ -68,8 +68,8 @@ export const schedulesShow = defineOperationCommand({
     data: { type: 'boolean', default: false, help: "also show a dynamic schedule's input" },
     ...deploymentOptions,
   },
-  notes: `The command shows the schedule's next run, its last job, and the runs that it has
-lost in the last 4 days. The input may be personal, so it needs --data.`,
+  notes: `The command shows the schedule's next run, its last job, and the runs that it
+has lost in the last 4 days. The input may be personal, so it needs --data.`,
   examples: ['export shop-7', 'export shop-7 --data'] as const,
   async run(shell, { options, toRequest }) {
     const request = toRequest(scheduleView);

@@ -181,20 +181,23 @@ describe('lanekeeper schedules remove', () => {
     expect(await listKeys('backup')).toEqual(['eve']);
   });
 
-  it.each(['ada', '--all'])('%s spares what is saved while it waits for the answer', async (arg) => {
-    const { source, listKeys, save } = startShops();
-    await save('ada');
-    async function ask() {
-      await save('ada', 'ada', '@hourly');
-      await save('bob');
-      return 'y';
-    }
+  it.each(['ada', '--all'])(
+    '%s spares what is saved while it waits for the answer',
+    async (arg) => {
+      const { source, listKeys, save } = startShops();
+      await save('ada');
+      async function ask() {
+        await save('ada', 'ada', '@hourly');
+        await save('bob');
+        return 'y';
+      }
 
-    const result = await runCli(['schedules', 'remove', 'backup', arg], { source, ask });
+      const result = await runCli(['schedules', 'remove', 'backup', arg], { source, ask });
 
-    expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('saved again') });
-    expect((await listKeys('backup')).sort()).toEqual(['ada', 'bob']);
-  });
+      expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('saved again') });
+      expect((await listKeys('backup')).sort()).toEqual(['ada', 'bob']);
+    },
+  );
 
   it('says how far it has come if DynamoDB fails', async () => {
     const { source, run, saveMany } = startShops();

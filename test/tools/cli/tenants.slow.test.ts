@@ -228,7 +228,9 @@ describe('lanekeeper reindex', () => {
       });
     expect(await run(`reindex ${config}`)).toMatchObject({
       code: 0,
-      text: expect.stringMatching(/assigns a tenant to 1 job or schedule.*assigned a tenant to 1 job or schedule/),
+      text: expect.stringMatching(
+        /assigns a tenant to 1 job or schedule.*assigned a tenant to 1 job or schedule/,
+      ),
     });
     expect(await listKeys('--tenant ada')).toEqual(['old']);
   });

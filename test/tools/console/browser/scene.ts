@@ -52,7 +52,11 @@ export async function startScene({ hasTenants = false } = {}) {
   if (hasTenants) {
     await eraseTenant(local, 'seller-7001');
     const times = { cron: '30 2 * * *', timeZone: 'Europe/Berlin' };
-    await local.jobs.schedule(backup, { key: 'seller-4821', ...times, input: { shop: 'seller-4821' } });
+    await local.jobs.schedule(backup, {
+      key: 'seller-4821',
+      ...times,
+      input: { shop: 'seller-4821' },
+    });
   }
 
   const { queues, catalog } = dev.getSource();

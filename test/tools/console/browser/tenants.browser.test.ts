@@ -79,7 +79,9 @@ it("pages through a tenant's schedules, and removes one and then the others", as
   await dialog.getByRole('button', { name: 'Remove 26 schedules' }).click();
   await page.getByText('Removed 26 of 26 schedules').waitFor();
 
-  expect(await Array.fromAsync(local.jobs.listSchedules(backup))).toMatchObject([{ key: 'foreign' }]);
+  expect(await Array.fromAsync(local.jobs.listSchedules(backup))).toMatchObject([
+    { key: 'foreign' },
+  ]);
 });
 
 it('offers nothing about tenants in a project without them', async () => {
