@@ -70,6 +70,10 @@ it("today's code continues each schedule where it was, and repeats no run", asyn
   ]);
   expect(await jobs.getSchedule(report, 'acme/hourly')).toMatchObject({ skippedRuns: 2 });
   expect(await jobs.getSchedule(sync, 'busy')).toMatchObject({ skippedRuns: 7 });
+  expect(await jobs.getSchedule(backup, 'moved')).toMatchObject({
+    lastJobKey: undefined,
+    skippedRuns: 1,
+  });
   expect(await jobs.get(backup, '@main/2026-03-01T07:00:00.000Z')).toMatchObject({
     status: 'waiting',
     reason: 'group',

@@ -14,7 +14,8 @@ it("keeps the key of a schedule's row, which depends on case, spaces and Unicode
 
 it.each([
   ['SavedSettings', 'dynamic-row.ts', 'name key input tenant'],
-  ['DynamicRow', 'dynamic-row.ts', 'incarnation savedAt startsAt dueAt'],
+  ['DynamicRow', 'dynamic-row.ts', 'incarnation savedAt startsAt replaced dueAt'],
+  ['ReplacedTimes', 'dynamic-row.ts', 'startsAt replacedAt'],
   ['Timing', 'cron.ts', 'cron timeZone'],
   ['DueSchedules', 'due-schedules.ts', 'rowIds dueAt'],
 ])('%s has every name that it has stored', (type, file, names) => {

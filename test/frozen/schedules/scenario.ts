@@ -1,7 +1,7 @@
 // The dump in this folder is what this scenario left behind when the folder was added.
 
 import type { PGlite } from '@electric-sql/pglite';
-import { hours, minutes, seconds } from 'lanekeeper';
+import { createJobs, hours, type Instant, minutes, seconds } from 'lanekeeper';
 import type { Dump } from '../support/dump.ts';
 import { startStack } from '../support/stack.ts';
 import { takeDump } from '../support/take-dump.ts';
@@ -30,5 +30,13 @@ export async function runScenario(database: PGlite): Promise<Dump> {
   // At 05:59:45, the messages for the runs of 06:00 are in the queue.
   await clock.advance(minutes(28));
   await clock.advance(seconds(15));
+
+  // A schedule gets new times while a run of its old times is overdue. A client whose clock is behind has created it.
+  const { backend } = stack.local;
+  const earlier = { ...backend.clock, now: () => (clock.now() - hours(1)) as Instant };
+  const moved = { key: 'moved', cron: '30 5 * * *', input: null };
+  await createJobs({ ...backend, clock: earlier }).schedule(backup, moved);
+  await jobs.schedule(backup, { ...moved, cron: '30 23 * * *' });
+  await clock.advance(seconds(1));
   return takeDump(stack, { database, schema: '', outside: {} });
 }

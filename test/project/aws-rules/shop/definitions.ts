@@ -136,7 +136,10 @@ export const order = defineJob({
       await job.writeFile('large.txt', Readable.from([twoParts]), plainText);
     });
     await job.step('operate', () => operate(job.jobs, 'of-job'));
-    await job.step('schedule', () => useSchedule(job.jobs, 'of-job'));
+    await job.step('schedules', async () => {
+      for (const filter of [{}, { tenant: yearly.input }])
+        await job.jobs.listSchedules(digest, filter).toArray();
+    });
     return job.complete({ writes: [{ update: stock, key, add: { count: 1 } }] });
   },
 });

@@ -176,14 +176,8 @@ export class DynamicScheduleChecker implements Checker {
     // read and the commit, the save's times start where they would have started without the other change.
     const hasReadEarlier =
       ledger.changedAt + tolerance >= row.savedAt || hadFault(this.#parts, 'freeze');
-    if (writes.length > 1 && hasReadEarlier) {
-      ledger.startsAt = row.startsAt;
-      ledger.replaced = row.replaced ?? [];
-    } else if (!hasSameTimes) {
-      const times = { startsAt: ledger.startsAt as Instant, replacedAt: row.savedAt };
-      ledger.replaced = old ? [...ledger.replaced, { ...old, ...times }] : [];
-      ledger.startsAt = row.savedAt;
-    }
+    if (writes.length > 1 && hasReadEarlier) adoptTimes(ledger, row);
+    else if (!hasSameTimes) restartTimes(ledger, row.savedAt);
     ledger.settings = row;
   }
 
@@ -317,6 +311,17 @@ export class DynamicScheduleChecker implements Checker {
     const jobs = (this.#parts.settings.jobs ?? []).map(getDefinition);
     return jobs.find((job) => job.name === name)?.dynamicSchedules as DynamicSchedules;
   }
+}
+
+function adoptTimes(ledger: Ledger, { startsAt, replaced = [] }: DynamicRow): void {
+  Object.assign(ledger, { startsAt, replaced });
+}
+
+function restartTimes(ledger: Ledger, replacedAt: Instant): void {
+  const { settings, replaced, startsAt } = ledger;
+  const times = { startsAt: startsAt as Instant, replacedAt };
+  ledger.replaced = settings ? [...replaced, { ...settings, ...times }] : [];
+  ledger.startsAt = replacedAt;
 }
 
 function findNewJob({ oldRows, newRows }: Commit): JobRow | undefined {
