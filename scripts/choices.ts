@@ -124,7 +124,7 @@ const simulations = {
     details: [
       "It checks lanekeeper's guarantees at every step. Each seed runs twice, and both runs must be identical.",
       '',
-      '  --scenario S   mixed (default), debounce or tenants. These two run 1000 and 500 seeds by default',
+      '  --scenario S   mixed (default), debounce (1000 seeds by default), tenants or schedules (500 each)',
       '  --seeds N      how many seeds to run (default 2000). With 2000 or more, coverage is checked too',
       '  --first N      the first seed (default 1)',
       '  --threads N    how many threads to use, at most 64 (default 2)',

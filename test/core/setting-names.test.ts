@@ -26,7 +26,7 @@ describe('defineJob', () => {
     [{ concurrency: 5 }, '"concurrency". Use limit.concurrency'],
     [
       { limt: { concurrency: 5 } },
-      '"limt". Use one of codeVersion, debounce, group, input, limit,',
+      '"limt". Use one of codeVersion, debounce, dynamicSchedules, group, input, limit,',
     ],
     [{ limt: undefined }, '"limt"'],
     [{ retry: { timeout: 1 } }, '"retry.timeout". Use one of baseDelay, classify, maxAttempts,'],

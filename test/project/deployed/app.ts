@@ -1,4 +1,5 @@
-// The sample's stack, with one more job for the test of debouncing. A stack of its own would need a second deployment.
+// The sample's stack, with one more job for the tests of debouncing and dynamic schedules. A stack of their own would need
+// a second deployment.
 
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -46,7 +47,7 @@ function prepareBurst(stack: Stack): void {
       construct.enabled = false;
 
   const recorder = join(import.meta.dirname, 'record-requests.ts');
-  for (const name of ['index', 'relay', 'timer'])
+  for (const name of ['index', 'relay', 'timer', 'schedules'])
     lanekeeper
       .function(name)
       .addEnvironment('NODE_OPTIONS', `${sourceMapEnvironment.NODE_OPTIONS} --import "${recorder}"`)

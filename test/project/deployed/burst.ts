@@ -1,4 +1,4 @@
-// Runs a burst of the debounced job on the deployed stack, and checks its requests against the stack's roles.
+// Runs a burst or a dynamic schedule of the job `index` on the deployed stack, and checks the requests against its roles.
 
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Lambda } from '@aws-sdk/client-lambda';
@@ -24,8 +24,7 @@ const patiently = { timeout: 120_000, interval: 500 };
  */
 export async function runBurst(backend: Backend, versions: readonly number[]) {
   const jobs = createJobs(backend);
-  writeFileSync(callsFile, '');
-  onTestFinished(() => rmSync(callsFile));
+  startRecording();
   const ofSubmitter: AccessRequest[] = [];
   await recordCalls(stackName).run(ofSubmitter, async () => {
     for (const version of versions)
@@ -44,13 +43,35 @@ export async function runBurst(backend: Backend, versions: readonly number[]) {
   return { views: await readJobs(), ofSubmitter };
 }
 
+/** Saves a schedule for every minute, and removes it once a run has succeeded. `runBurst` must have resumed the queue. */
+export async function runSchedule(backend: Backend, tenant: string) {
+  const jobs = createJobs(backend);
+  startRecording();
+  const ofSubmitter: AccessRequest[] = [];
+  const listRuns = () => jobs.list(indexJob, { tenant, status: 'succeeded' }).toArray();
+  const listSchedules = () => jobs.listSchedules(indexJob, { tenant }).toArray();
+  const input = { id: tenant, version: 1 };
+  await recordCalls(stackName).run(ofSubmitter, async () => {
+    await jobs.schedule(indexJob, { key: tenant, cron: '* * * * *', input });
+    await expect.poll(listSchedules, patiently).toMatchObject([{ key: tenant }]);
+    await expect.poll(listRuns, { timeout: 240_000, interval: 2_000 }).not.toEqual([]);
+    await jobs.unschedule(indexJob, tenant);
+  });
+  return { runs: await listRuns(), ofSubmitter };
+}
+
+function startRecording(): void {
+  writeFileSync(callsFile, '');
+  onTestFinished(() => rmSync(callsFile));
+}
+
 async function resumeQueue(): Promise<void> {
   const mappings = [...(await listResources('AWS::Lambda::EventSourceMapping'))];
   const UUID = mappings.find(([id]) => id.includes('Jobindex'))?.[1];
   await new Lambda({}).updateEventSourceMapping({ UUID, Enabled: true });
 }
 
-/** Pairs each request since the start of the burst with its role in the deployed template. */
+/** Pairs each request since the recording began with its role in the deployed template. */
 export async function replayBurst(ofSubmitter: readonly AccessRequest[]): Promise<Replay> {
   const template = JSON.parse(readFileSync(`cdk.out/deployed/${stackName}.template.json`, 'utf8'));
   const stack = new ResolvedStack(new Stack(), template);

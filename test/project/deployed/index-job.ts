@@ -1,10 +1,15 @@
 import * as v from 'valibot';
-import { defineJob, hours, seconds } from '../../../lib/index.ts';
+import { allowSchedules, defineJob, hours, seconds } from '../../../lib/index.ts';
 
-/** A debounced job that only the tests add to the sample. Its output is the version that it has indexed. */
+/**
+ * A job that only the tests add to the sample, for debouncing and for dynamic schedules. Its output is the version that
+ * it has indexed.
+ */
 export const indexJob = defineJob({
   name: 'index',
   input: v.object({ id: v.string(), version: v.number() }),
+  tenant: ({ id }) => id,
+  dynamicSchedules: allowSchedules({ overlap: 'skip' }),
   debounce: {
     key: ({ id }) => id,
     version: ({ version }) => version,

@@ -29,7 +29,7 @@ export interface ScheduleName {
 /** How many dynamic schedules we read for a page. A filter by problem leaves out most of them, so it reads more. */
 const pageSizes = { plain: 25, search: 100 } as const;
 
-const emptyPage: Page<ScheduleView> = { items: [], next: undefined, incomplete: [] };
+const emptyPage = { items: [], next: undefined, incomplete: [] } as const;
 
 /** @throws Failure `name-unknown`, `tenants-missing` or `tenant-invalid` */
 export async function listSchedules(
