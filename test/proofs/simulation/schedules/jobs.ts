@@ -10,7 +10,7 @@ const input = v.object({
   sleepMinutes: v.number(),
 });
 
-export type Input = v.InferOutput<typeof input>;
+type Input = v.InferOutput<typeof input>;
 
 const common = { input, tenant: ({ tenant }: Input) => tenant, run: work };
 
