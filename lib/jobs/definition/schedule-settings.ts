@@ -31,9 +31,6 @@ interface ScheduleFields<In> {
    * An expression with `*` or a step value in its minute or hour has no fixed time of day, so it keeps its rhythm in
    * real time when the clocks change.
    *
-   * In a zone whose clocks jump from 23:00 to midnight, such as `America/Nuuk`, a run in the skipped hour doesn't
-   * happen at all.
-   *
    * @default 'UTC'
    */
   readonly timeZone?: string;
