@@ -7,7 +7,6 @@
  * run has been handled, so a lost message is sent again a minute later.
  */
 
-import type { GroupId } from '../../core/ids.ts';
 import { isNearDeadline } from '../../core/invocation/handler-context.ts';
 import { splitIntoChunks } from '../../core/lists.ts';
 import { outageError } from '../../core/ports/commit.ts';
@@ -33,6 +32,7 @@ import {
 import { toFields } from '../../core/values/fields.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import { jobDurations } from '../constants.ts';
+import { createDelayedMessage, isRowId } from '../engine/messages.ts';
 import { batchSends, type Send } from '../engine/send-batches.ts';
 import { reportFailedTimerWork } from '../engine/telemetry.ts';
 import type { SchedulerInvocation } from './submit-scheduled-runs.ts';
@@ -137,17 +137,14 @@ function listVisitTimes({ startedAt, endAt }: Search, entry: Row): readonly Inst
   return nextMinute <= endAt ? [startedAt, nextMinute] : [startedAt];
 }
 
-/** SQS accepts only whole seconds as a delay, so we round it down, and the receiver waits for the rest. */
 function createMessage(body: DueSchedules, now: Instant): OutgoingMessage {
   const [id = ''] = body.rowIds;
-  const delay = seconds(Math.floor(elapsed(now, body.dueAt) / 1_000));
-  return { id, groupId: id as GroupId, body: JSON.stringify(body), delay };
+  return createDelayedMessage(id, body, elapsed(now, body.dueAt));
 }
 
 /** Parses the body of an SQS message, and returns `undefined` if it is not one of ours. */
 export function parseDueSchedules(body: string): DueSchedules | undefined {
   const { rowIds, dueAt } = toFields(tryParseJson(body));
-  const isRowId = (id: unknown) => typeof id === 'string' && /^[\w-]{1,128}$/.test(id);
   const isValid = Array.isArray(rowIds) && rowIds.every(isRowId) && isInstant(dueAt);
   return isValid ? { rowIds, dueAt } : undefined;
 }

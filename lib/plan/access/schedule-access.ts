@@ -6,12 +6,12 @@ import { schedulePartition } from '../../core/stored/schedule-keys.ts';
 import type { JobDescription } from '../config/project.ts';
 import {
   allowTenantReads,
+  describeExcess,
   listJobQueueTargets,
   listJobRows,
   listObjectPatterns,
   listScheduleRows,
   listSemaphoreRows,
-  maxKeysLength,
   pickDynamicJobs,
 } from './job-access.ts';
 import { pollActions } from './queue-access.ts';
@@ -51,10 +51,10 @@ export function allowScheduledRuns(jobs: readonly JobDescription[]): Statement[]
 }
 
 function checkPolicySize(rows: readonly string[], jobs: readonly JobDescription[]): void {
-  const { length } = JSON.stringify(rows);
-  if (length <= maxKeysLength) return;
+  const excess = describeExcess(rows);
+  if (excess === undefined) return;
   throw settingFailure(
-    `${jobs.length} jobs have "schedules" or "dynamicSchedules", which is too many for the IAM policy of the function that submits them (${length} characters, but only ${maxKeysLength} fit). Schedule fewer jobs, and let a scheduled job submit the others`,
+    `${jobs.length} jobs have "schedules" or "dynamicSchedules", which is too many for the IAM policy of the function that submits them (${excess}). Schedule fewer jobs, and let a scheduled job submit the others`,
   );
 }
 

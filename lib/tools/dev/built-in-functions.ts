@@ -89,11 +89,9 @@ export function runSchedules(
 ): Promise<void> {
   const dueMessages: string[] = [];
   const sender = collectDueSchedules(backend.sender, dueMessages);
-  // Spreading `backend` itself would lose the parts that are getters of its class.
-  const withSender = { ...overrideBackend(backend, {}), sender };
   // By default, an invocation stays alive to wait for the runs that become due in about the next minute, which would
   // hold up a reload. With `lookAhead: zero`, it submits only the runs that are already due, and returns.
-  const handler = scheduleHandler(withSender, { jobs, lookAhead: zero });
+  const handler = scheduleHandler(overrideBackend(backend, { sender }), { jobs, lookAhead: zero });
   return invokeRepeatedly(settings, 'schedules', seconds(1), async (context) => {
     await handler({}, context);
     for (const body of dueMessages.splice(0))
