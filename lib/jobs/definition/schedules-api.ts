@@ -27,7 +27,7 @@ export interface ScheduleClient<in Used = Job> {
   schedule<J extends Job, Given = unknown>(
     job: InUses<J, Used>,
     request: ScheduleRequest<TypesOf<J>['in']> & OnlyListedInput<J, Given>,
-  ): Promise<ScheduleView<TypesOf<J>['in']>>;
+  ): Promise<ScheduleView<TypesOf<J>['in']> & { readonly nextRunAt: Instant }>;
   /** Returns the schedule's current state, or `undefined` if no schedule has this key. */
   getSchedule<J extends Job>(
     job: InUses<J, Used>,
@@ -72,8 +72,11 @@ export interface ScheduleView<In = unknown> {
   readonly input: In;
   /** The tenant of the schedule's input, if the job has the setting `tenant`. */
   readonly tenant: string | undefined;
-  /** The time of the next run, in milliseconds since 1970. It is in the past while that run is overdue. */
-  readonly nextRunAt: Instant;
+  /**
+   * The time of the next run, in milliseconds since 1970. It is in the past while that run is overdue, and `undefined`
+   * while the schedule's tenant is closed.
+   */
+  readonly nextRunAt: Instant | undefined;
   /** The job key of the last run that was submitted, which you can pass to `jobs.get`. */
   readonly lastJobKey: string | undefined;
   /** How many runs have been skipped since the schedule was created, for any reason. */

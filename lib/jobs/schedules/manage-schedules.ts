@@ -25,7 +25,7 @@ import type { ScheduleFilter, ScheduleView } from '../definition/schedules-api.t
 import { checkTenant } from '../definition/tenant-settings.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { ScheduleRequest } from '../job.ts';
-import { requireOpenTenants } from '../row/tenant-row.ts';
+import { readClosures, requireOpenTenants } from '../row/tenant-row.ts';
 import { checkRequest } from '../submit/job-request.ts';
 import type { ScheduleManager, SchedulePorts } from '../submit/schedule-manager.ts';
 import { checkTiming, scheduleFailure } from './check-schedule.ts';
@@ -56,7 +56,7 @@ export const scheduleManager: ScheduleManager = {
   save: saveSchedule,
   async get({ store }, jobName, key) {
     const row = await readDynamicRow(store, findRowId(jobName, key));
-    return row && createScheduleView(row);
+    return row && (await describeSchedules(store, [row]))[0];
   },
   list: listSchedulesOfJob,
   remove: (engine, jobName, key) => removeSchedule(engine, findRowId(jobName, key)),
@@ -171,6 +171,17 @@ function buildReplacement(
   return buildSave(ports, settings, { startsAt, dueAt, ...(replaced.length > 0 && { replaced }) });
 }
 
+/** Returns the schedules' views, in which a closed tenant's schedule has no next run. */
+async function describeSchedules(
+  store: Store,
+  rows: readonly DynamicRow[],
+): Promise<ScheduleView[]> {
+  const closures = await readClosures(store, rows);
+  return rows
+    .map(createScheduleView)
+    .map((view) => (closures.has(view.tenant) ? { ...view, nextRunAt: undefined } : view));
+}
+
 export function createScheduleView(row: DynamicRow): ScheduleView {
   const { key, cron, timeZone, tenant, lastRunTime, skippedRuns = 0 } = row;
   const name = formatDynamicName(key);
@@ -209,8 +220,8 @@ async function* readSchedules(
   for await (const rowIds of listRowIds(store, listScheduleQueries(jobName, tenant))) {
     const rows = await Promise.all(rowIds.map((rowId) => readDynamicRow(store, rowId)));
     // The index can lag, so we check the tenant in each schedule's own row.
-    for (const row of rows)
-      if (row && (tenant === undefined || row.tenant === tenant)) yield createScheduleView(row);
+    const matches = (row: DynamicRow) => tenant === undefined || row.tenant === tenant;
+    yield* await describeSchedules(store, rows.filter((row) => row !== undefined).filter(matches));
   }
 }
 

@@ -117,6 +117,12 @@ left alone, and the exit code is then 1.`,
   },
 });
 
+/** What we show instead of the next run in the states that have none. */
+const reasonsForNoRun: Readonly<Partial<Record<ScheduleView['state'], string>>> = {
+  'not-deployed': 'not deployed',
+  'tenant-closed': 'tenant closed',
+};
+
 function formatRow(schedule: ScheduleView, now: Instant) {
   const { job, key, type, tenant, cron, timeZone, nextRunTime, state, lastJob, lost } = schedule;
   const problems = [state === 'overdue' && 'overdue', lost && 'lost runs'];
@@ -126,7 +132,7 @@ function formatRow(schedule: ScheduleView, now: Instant) {
     type,
     tenant,
     cron: `${cron} (${timeZone})`,
-    'next run': state === 'not-deployed' ? 'not deployed' : formatDistance(nextRunTime, now),
+    'next run': reasonsForNoRun[state] ?? formatDistance(nextRunTime, now),
     'last job': lastJob && (lastJob.status ?? 'expired'),
     problem: problems.filter(Boolean).join(', '),
   };
@@ -135,7 +141,8 @@ function formatRow(schedule: ScheduleView, now: Instant) {
 /** The names match those of `jobs.getSchedule`, and `name` is the job's name, as in the JSON of all other commands. */
 function toJson(schedule: ScheduleView) {
   const { job: name, key, type, tenant, cron, timeZone, state, skippedRuns } = schedule;
-  const runs = { nextRunAt: schedule.nextRunTime, lastJobKey: schedule.lastJob?.key, skippedRuns };
+  const nextRunAt = state === 'tenant-closed' ? undefined : schedule.nextRunTime;
+  const runs = { nextRunAt, lastJobKey: schedule.lastJob?.key, skippedRuns };
   const lostRuns = listLosses(schedule).map(({ first, last, reason, key: firstJobKey }) => {
     return { first, last, reason, firstJobKey };
   });
@@ -177,7 +184,7 @@ function formatSchedule(
     cron: `${cron} (${timeZone})`,
     state,
     'next run':
-      state === 'not-deployed' ? undefined : formatTimeAndDistance(schedule.nextRunTime, now),
+      state in reasonsForNoRun ? undefined : formatTimeAndDistance(schedule.nextRunTime, now),
     'last run': lastRunTime && formatTimeAndDistance(lastRunTime, now),
     'its job': lastJob && say`${lastJob.status ?? 'expired'}${skipping}`,
     'skipped runs': schedule.skippedRuns,

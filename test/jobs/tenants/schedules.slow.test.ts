@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { days, tenantAction } from '../../../lib/index.ts';
+import { days, minutes, tenantAction } from '../../../lib/index.ts';
 import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { byShop, defineReport, listSkips, request } from '../schedules/dynamic-helpers.ts';
@@ -57,6 +57,26 @@ describe("a tenant's dynamic schedules", () => {
 
     expect(listSkips(local)).toEqual(['report/@acme 1 tenant-closed']);
     expect(runs).toEqual(['acme 02T05:00']);
+  });
+
+  it('show no next run while it is closed', async () => {
+    const { report } = defineShopReport();
+    await using local = await startLocal({ jobs: [report] });
+    const { nextRunAt } = await local.jobs.schedule(report, request('acme', '0 5 * * *'));
+    await local.jobs.schedule(report, request('other', '0 5 * * *'));
+    await act(local, 'close');
+    await local.clock.advance(minutes(5));
+
+    const listed = await local.jobs.listSchedules(report).toArray();
+    expect(Object.fromEntries(listed.map((each) => [each.key, each.nextRunAt]))).toStrictEqual({
+      acme: undefined,
+      other: nextRunAt,
+    });
+    expect(await local.jobs.getSchedule(report, 'acme')).toHaveProperty('nextRunAt', undefined);
+
+    await act(local, 'reopen');
+    await local.clock.advance(minutes(5));
+    expect(await local.jobs.getSchedule(report, 'acme')).toMatchObject({ nextRunAt });
   });
 
   it('are removed by its erasure', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { allowSchedules, defineJob, hours, minutes } from '../../../lib/index.ts';
+import { allowSchedules, defineJob, hours, minutes, tenantAction } from '../../../lib/index.ts';
 import { createEngine } from '../../../lib/jobs/engine/create-engine.ts';
 import { noteJobName } from '../../../lib/jobs/outbox/undeployed-jobs.ts';
 import { buildSave } from '../../../lib/jobs/schedules/dynamic-row.ts';
@@ -112,6 +112,20 @@ describe('lanekeeper schedules list and show', () => {
     expect((await run('schedules show backup ada --data')).text).toContain('| "note": "secret"');
     expect((await run('schedules show digest weekly --data')).text).toContain('type static');
     expect((await run('schedules show backup eve')).text).toMatch(/^schedule-missing/);
+  });
+
+  it("shows no next run for a closed tenant's schedule", async () => {
+    const { local, run, readJson, save } = startShops();
+    await save('ada');
+    const input = { tenant: 'ada', action: 'close' } as const;
+    await local.jobs.submit(tenantAction, { key: 'uninstall', input });
+    await local.clock.advance(minutes(5));
+
+    const [json] = await readJson('schedules show backup ada');
+    expect(json).toMatchObject({ state: 'tenant-closed' });
+    expect(json).not.toHaveProperty('nextRunAt');
+    expect((await run('schedules list backup')).text).toContain('tenant closed');
+    expect((await run('schedules show backup ada')).text).not.toContain('next run');
   });
 
   it('leads from an outage to a lost run with commands that can be pasted', async () => {

@@ -30,6 +30,7 @@ export function RemoveButton({ schedule: { type, job: name, key } }: { schedule:
 
 function NextRun({ nextRunTime, timeZone, state }: ScheduleView) {
   if (state === 'not-deployed') return <span class="pill red">Not deployed</span>;
+  if (state === 'tenant-closed') return <small>none, because its tenant is closed</small>;
   if (!Number.isFinite(nextRunTime)) return <small>never</small>;
   return (
     <div>
