@@ -15,7 +15,8 @@ import { defaultCatchUp } from './schedule.ts';
  *   input: z.object({ shop: z.string() }),
  *   dynamicSchedules: allowSchedules({ overlap: 'queue', catchUp: hours(6) }),
  *   async run(job) {
- *     return { shop: job.input.shop, until: job.scheduledAt?.toISOString() };
+ *     const until = job.scheduledAt ?? job.submittedAt;
+ *     return { shop: job.input.shop, until: until.toISOString() };
  *   },
  * });
  */

@@ -190,6 +190,24 @@ describe('job.scheduledAt', () => {
   });
 });
 
+it('job.submittedAt stays the same when a job starts late and runs again', async () => {
+  const times: string[] = [];
+  const nap = defineJob({
+    name: 'nap',
+    input,
+    async run(job) {
+      times.push(job.submittedAt.toISOString());
+      await job.sleep('nap', days(1));
+    },
+  });
+  await using local = await startLocal({ jobs: [nap] });
+  const startAt = new Date('2026-01-03T00:00Z');
+  await local.jobs.submit(nap, { key: 'ada', input: { shop: 'ada' }, startAt });
+  await local.clock.advance(days(4));
+
+  expect(times).toEqual(['2026-01-01T00:00:00.000Z', '2026-01-01T00:00:00.000Z']);
+});
+
 describe('the setting dynamicSchedules', () => {
   const basics = { name: 'report', input, async run() {} };
 

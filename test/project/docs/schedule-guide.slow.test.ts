@@ -86,7 +86,7 @@ describe('"Let each tenant choose its time"', () => {
     expect(exported).toEqual(['ada 01-01T01:00']);
   });
 
-  it('gives a run that is submitted by hand the time of its key', async () => {
+  it('gives a run that is submitted by hand the time of its key, or else that of its submission', async () => {
     const { local, nightlyExport, exported } = await startApp();
     const input = { shopId: 'ada' };
 
@@ -94,9 +94,6 @@ describe('"Let each tenant choose its time"', () => {
     await local.jobs.submit(nightlyExport, { key: 'no-time', input });
     await local.runUntilIdle();
 
-    expect(exported).toEqual(['ada 12-31T01:00']);
-    expect(await local.jobs.get(nightlyExport, 'no-time')).toMatchObject({
-      failure: { message: expect.stringContaining('no-time has no time') },
-    });
+    expect(exported.toSorted()).toEqual(['ada 01-01T00:00', 'ada 12-31T01:00']);
   });
 });
