@@ -6,8 +6,9 @@
 import { assertNever } from '../core/assert-never.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
 import type { Backend, Carrier, Observer } from '../core/ports/backend.ts';
+import type { MessageFields } from '../core/telemetry/event-fields.ts';
 import { instrument } from '../core/telemetry/instrument.ts';
-import type { MessageFields, TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
+import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
 import { findJobKey } from './event-body.ts';
 import type { Outcome } from './outcome.ts';
@@ -55,6 +56,8 @@ function createOutcomeEvent(
   const fields = { ...describeMessage(message), ...(key && { key }), at: endedAt };
   switch (outcome.kind) {
     case 'done': {
+      const tenant = outcome.closedTenant;
+      if (tenant) return { ...fields, kind: 'message-dropped', tenant };
       const duration = elapsed(startedAt, endedAt);
       if (!outcome.duplicate) return { ...fields, kind: 'message-done', duration };
       // A message that had no effect is reported in one of two ways:

@@ -47,6 +47,7 @@ export const sampleEvents: {
     duration: seconds(1),
     inboxId: 'evt-1',
   },
+  'message-dropped': { ...message, kind: 'message-dropped', tenant: 'shop-7' },
   'message-failed': { ...message, kind: 'message-failed', attempt: 2, failure },
   'message-dead-lettered': { ...message, kind: 'message-dead-lettered', attempt: 4, failure },
   'message-redriven': { ...message, kind: 'message-redriven' },

@@ -5,7 +5,7 @@
 
 import type { Instrument, TracedWork } from '../ports/backend.ts';
 import { getSharedStorage } from '../shared-storage.ts';
-import type { JobFields } from './telemetry-event.ts';
+import type { JobFields } from './event-fields.ts';
 import { findTraceContext } from './trace-context.ts';
 
 /**

@@ -18,6 +18,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'message-done': { level: 'debug', unit: 'Milliseconds', value: 'duration', dimension: 'queue' },
   'message-duplicate': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'message-repeated': { level: 'debug', unit: 'Count', dimension: 'queue' },
+  'message-dropped': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'message-failed': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'message-dead-lettered': { level: 'error', unit: 'Count', dimension: 'queue' },
   'message-redriven': { level: 'warn', unit: 'Count', dimension: 'queue' },

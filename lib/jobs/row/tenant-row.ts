@@ -111,7 +111,7 @@ export async function requireOpenTenants(
   if (tenant === undefined) return;
   throw permanent(
     'tenant-closed',
-    `tenant ${JSON.stringify(tenant)} is closed, so this call has saved nothing. Check jobs.getTenant first, and drop the work of a tenant that isn't open. If the tenant has returned, reopen it, and repeat the call once it is open`,
+    `tenant ${JSON.stringify(tenant)} is closed, so this call has saved nothing. To drop a closed tenant's messages, give their queue the setting "tenant". Elsewhere, catch this error. If the tenant has returned, reopen it, and repeat the call once it is open`,
     { facts: { tenant } },
   );
 }

@@ -2,7 +2,7 @@
 
 import type { WrittenFields } from '../../core/ports/store.ts';
 import type { TableReference } from '../../core/ports/table.ts';
-import type { Gap } from '../../core/telemetry/telemetry-event.ts';
+import type { Gap } from '../../core/telemetry/event-fields.ts';
 import type { KeyOf, Table } from '../../jobs/tables/define-table.ts';
 import type { Write as UserWrite } from '../../jobs/tables/writes.ts';
 

@@ -47,6 +47,7 @@ const sections: readonly Section[] = [
       'message-failed',
       'message-dead-lettered',
       'message-duplicate',
+      'message-dropped',
       'process-ended',
       'queue-request-failed',
     ],

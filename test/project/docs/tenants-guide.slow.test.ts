@@ -216,15 +216,15 @@ describe('"Close, erase and reopen a tenant"', () => {
     expect(app.listDeadLetters()).toEqual([]);
   });
 
-  it('against the advice: makes a dead letter of a late webhook without the catch', async () => {
-    const app = await uninstall(["if (!isFailure(error, 'tenant-closed'))", '']);
+  it('against the advice: makes a dead letter of a late webhook without the setting', async () => {
+    const app = await uninstall(['tenant: ({ body }) => body.shopId,', '']);
 
     await app.receiveOrder('ada', 'late');
 
     expect(app.listDeadLetters()).toMatchObject([{ code: 'tenant-closed' }]);
   });
 
-  it("can't catch the refusal of a submission in the handler's writes", async () => {
+  it("also drops a webhook whose submission is in the handler's writes", async () => {
     const app = await uninstall(
       ['{ jobs }', '{ done }'],
       [
@@ -235,7 +235,8 @@ describe('"Close, erase and reopen a tenant"', () => {
 
     await app.receiveOrder('ada', 'late');
 
-    expect(app.listDeadLetters()).toMatchObject([{ code: 'tenant-closed' }]);
+    expect(app.listDeadLetters()).toEqual([]);
+    expect(app.local.telemetry('message-dropped')).toMatchObject([{ tenant: 'ada' }]);
   });
 
   it('lets a closed shop return within a minute, but refuses the key of a cancelled job', async () => {

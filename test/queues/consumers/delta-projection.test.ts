@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Envelope } from '../../../lib/core/cloud-event.ts';
 import { jobRowKey } from '../../../lib/core/stored/job-keys.ts';
 import { tables } from '../../../lib/core/stored/names.ts';
-import type { Gap } from '../../../lib/core/telemetry/telemetry-event.ts';
+import type { Gap } from '../../../lib/core/telemetry/event-fields.ts';
 import {
   defineConsumer,
   deltaProjection,
