@@ -202,7 +202,7 @@ export interface TelemetryEvents {
   'timer-failed': { subject: string; failure: Failure };
   /**
    * A schedule has skipped `count` runs. `reason` is `late` if they were older than `catchUp` allows, `missed` if a
-   * newer run was due by the end of an outage, `replaced` if `jobs.schedule` changed the times meanwhile, `overlap` if
+   * newer run was due by the end of an outage, `replaced` if the schedule got new times meanwhile, `overlap` if
    * the previous job hadn't finished, `input-invalid` for a bad input, or `tenant-closed` if their tenant wasn't open.
    */
   'scheduled-runs-skipped': {
