@@ -164,13 +164,12 @@ class GroupBatch {
   /**
    * Forgets the result of a message that has ended. If that result has not taken effect, we also drop the results of
    * the later messages, because they may build on it. This happens in two cases:
-   * - The message has failed, has been delayed or dropped, or has become a dead letter.
+   * - The message has failed, has been delayed, or has become a dead letter.
    * - The message was part of the call, but its commit found that another worker had processed it in the meantime.
    */
   endMessage({ record }: Message<string>, outcome: Outcome): void {
     const hadResult = this.results.delete(record);
-    if (outcome.kind !== 'done' || outcome.closedTenant || (hadResult && outcome.duplicate))
-      this.results.clear();
+    if (outcome.kind !== 'done' || (hadResult && outcome.duplicate)) this.results.clear();
   }
 
   /** Returns the later messages that may share a call with this message, up to the first one that must run alone. */

@@ -12,8 +12,6 @@ export type AcknowledgedOutcome =
       readonly duplicate?: true;
       /** The id by which an inbox has recognized the duplicate. */
       readonly inboxId?: string;
-      /** The message was dropped without its writes, because its tenant is closed. */
-      readonly closedTenant?: string;
       readonly stopsGroup?: true;
     }
   /** The message is now stored in the dead-letter queue. */

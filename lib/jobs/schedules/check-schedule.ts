@@ -4,7 +4,7 @@ import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { type Duration, formatDuration, type Instant } from '../../core/time.ts';
 import { jobDurations } from '../constants.ts';
 import type { DynamicScheduleSettings } from '../definition/schedule-settings.ts';
-import { findCronProblem, findNextRunTime, type Timing } from './cron.ts';
+import { findCronProblem, findNextRunTime, findOffset, type Timing } from './cron.ts';
 
 export const needsOverlap = `needs the setting "overlap", which says what happens if the previous run hasn't finished. Use 'queue' if each run has its own work, such as one day's payments. Use 'skip' only if the next run picks up whatever is left`;
 
@@ -40,7 +40,8 @@ export function checkTiming(subject: string, timing: Timing): void {
       `has the time zone "${timeZone}", which can mean several places, or ignore daylight saving time. Use an IANA name such as "Europe/London" or "America/New_York"`,
     );
   try {
-    new Intl.DateTimeFormat('en', { timeZone });
+    // croner would take a number as an offset in minutes.
+    findOffset(String(timeZone), 0);
   } catch (cause) {
     const problem = `has the unknown time zone "${timeZone}". Use an IANA name such as "Europe/Berlin"`;
     throw scheduleFailure(subject, problem, cause);
