@@ -120,6 +120,14 @@ export function isUnchanged(row: { readonly incarnation?: unknown } | undefined)
     : { ...common, kind: 'equals', value: String(row.incarnation) };
 }
 
+/** The condition that the schedule is missing, has no tenant, or has this one. */
+export function hasNoOtherTenant(tenant: string): StoreCondition {
+  const common = { field: 'tenant', guard: 'schedule-owner' };
+  const hasNone: StoreCondition = { ...common, kind: 'absent' };
+  const hasSame: StoreCondition = { ...common, kind: 'equals', value: tenant };
+  return { kind: 'any', alternatives: [[hasNone], [hasSame]], guard: common.guard };
+}
+
 /** A change of one schedule outside a transaction. */
 interface RowChange {
   readonly rowId: string;

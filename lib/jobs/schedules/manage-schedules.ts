@@ -1,7 +1,7 @@
 // Saves, reads, lists and removes dynamic schedules, for the jobs client and for `writes`.
 
 import { type Cursor, createCursor } from '../../core/cursor.ts';
-import { fatal, settingFailure } from '../../core/failures/failure.ts';
+import { type Failure, fatal, settingFailure } from '../../core/failures/failure.ts';
 import { checkKeyText } from '../../core/ids.ts';
 import type { Row, RowQuery, Store, StoreWrite } from '../../core/ports/store.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
@@ -36,6 +36,7 @@ import {
   changeRow,
   type DynamicRow,
   findPosition,
+  hasNoOtherTenant,
   parseDynamicRow,
   readDynamicRow,
   removeSchedule,
@@ -63,7 +64,10 @@ export const scheduleManager: ScheduleManager = {
   async prepareSave(ports, job, request) {
     const settings = await checkScheduleRequest(ports, job, request);
     const rowKey = dynamicRowKey(findRowId(job.name, settings.key));
-    return buildReplacement(ports, settings, await ports.store.read(tables.jobs, rowKey));
+    const write = buildReplacement(ports, settings, await ports.store.read(tables.jobs, rowKey));
+    // Another tenant can create the schedule between our read and the transaction.
+    const when = settings.tenant === undefined ? [] : [hasNoOtherTenant(settings.tenant)];
+    return { write: { ...write, when }, explain: () => otherTenantFailure(settings) };
   },
   prepareRemoval: (ports, jobName, key) => buildRemoval(ports, findRowId(jobName, key)),
 };
@@ -149,10 +153,7 @@ function buildReplacement(
 ): StoreWrite {
   const old = parseDynamicRow(row);
   if (old?.tenant !== undefined && settings.tenant !== undefined && old.tenant !== settings.tenant)
-    throw scheduleFailure(
-      `schedule ${JSON.stringify(settings.key)} of job "${settings.name}"`,
-      "belongs to another tenant. All tenants share a job's schedule keys, so include the tenant's id in the key",
-    );
+    throw otherTenantFailure(settings);
   const hasSameTimes = old?.cron === settings.cron && old.timeZone === settings.timeZone;
   const startsAt = hasSameTimes ? old.startsAt : ports.clock.now();
   // A tombstone has `handledUntil` too.
@@ -169,6 +170,13 @@ function buildReplacement(
   const [first = { ...settings, startsAt }] = replaced;
   const dueAt = findNextRunTime(first, findPosition(first, handledUntil));
   return buildSave(ports, settings, { startsAt, dueAt, ...(replaced.length > 0 && { replaced }) });
+}
+
+function otherTenantFailure({ name, key }: SavedSettings): Failure {
+  return scheduleFailure(
+    `schedule ${JSON.stringify(key)} of job "${name}"`,
+    "belongs to another tenant. All tenants share a job's schedule keys, so include the tenant's id in the key",
+  );
 }
 
 /** Returns the schedules' views, in which a closed tenant's schedule has no next run. */

@@ -11,6 +11,7 @@ import type { JobDefinition } from '../definition/job-definition.ts';
 import type { ScheduleFilter, ScheduleView } from '../definition/schedules-api.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { ScheduleRequest } from '../job.ts';
+import type { CheckedWrite } from '../tables/checked-write.ts';
 
 export type SchedulePorts = Pick<Backend, 'store' | 'clock' | 'random'>;
 
@@ -23,12 +24,12 @@ export interface ScheduleManager {
   get(engine: Engine, jobName: string, key: string): Promise<ScheduleView | undefined>;
   list(engine: Engine, job: JobDefinition, filter: ScheduleFilter): Cursor<ScheduleView>;
   remove(engine: Engine, jobName: string, key: string): Promise<void>;
-  /** These two build a write without a condition, for a transaction that has a fence of its own. */
+  /** These two build a write that doesn't require an unchanged row, for a transaction that has a fence of its own. */
   prepareSave(
     ports: SchedulePorts,
     job: JobDefinition,
     request: ScheduleRequest<unknown>,
-  ): Promise<StoreWrite>;
+  ): Promise<CheckedWrite>;
   prepareRemoval(ports: SchedulePorts, jobName: string, key: string): StoreWrite;
 }
 

@@ -16,6 +16,8 @@ export interface CheckedWrite {
   /** Set only if we have added the condition that the row exists. It is the error message for a missing row. */
   readonly ifMissing?: string | undefined;
   readonly defaults?: NeededDefaults | undefined;
+  /** Creates the error for a write whose conditions are all our own. */
+  readonly explain?: () => Failure;
 }
 
 /**
@@ -45,10 +47,11 @@ export async function checkRowWrite(
  * 3. Our DynamoDB adapter reads the row, as it does whenever a refusal includes none, and reports the row it finds.
  */
 export function explainOwnCondition(
-  { write, ifMissing, defaults }: CheckedWrite,
+  { write, ifMissing, defaults, explain }: CheckedWrite,
   row: Row | undefined,
   facts: object,
 ): Failure | undefined {
+  if (explain) return explain();
   const conditions = write.when.filter(({ guard }) => guard === userGuard);
   const holds = conditions.every((condition) => evaluateCondition(condition, row));
   const lacksDefault = Object.keys(defaults?.values ?? {}).some(

@@ -43,6 +43,22 @@ describe("a tenant's dynamic schedules", () => {
     expect(await local.jobs.getSchedule(report, 'nightly')).toMatchObject({ tenant: 'acme' });
   });
 
+  it('belong to only one of two tenants whose writes create the same key at the same time', async () => {
+    const { report } = defineShopReport();
+    await using local = await startLocal({ jobs: [report] });
+    const save = (shop: string, key: string) =>
+      local.tables.commit([{ schedule: report, ...request(shop, '0 5 * * *'), key }]);
+
+    const results = await Promise.allSettled([save('acme', 'nightly'), save('other', 'nightly')]);
+    await Promise.all([save('acme', 'own'), save('acme', 'own')]);
+
+    expect(results).toMatchObject([
+      { status: 'fulfilled' },
+      { reason: { code: 'schedule-invalid', message: expect.stringContaining('another tenant') } },
+    ]);
+    expect(await local.jobs.listSchedules(report, { tenant: 'acme' }).toArray()).toHaveLength(2);
+  });
+
   it("skip their runs and can't be saved while it is closed, and continue once it is open", async () => {
     const { report, runs } = defineShopReport();
     await using local = await startLocal({ jobs: [report] });

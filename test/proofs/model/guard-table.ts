@@ -33,6 +33,7 @@ const versionChanges = 'the version changes exactly';
 export const guardsOutsideModel = [
   'schedule-position',
   'schedule-unchanged',
+  'schedule-owner',
   'slot-free',
   'slot-holder',
   'slot-released',
