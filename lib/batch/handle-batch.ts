@@ -165,7 +165,7 @@ class GroupBatch {
    * Forgets the result of a message that has ended. If that result has not taken effect, we also drop the results of
    * the later messages, because they may build on it. This happens in two cases:
    * - The message has failed, has been delayed, or has become a dead letter.
-   * - The message was part of the call, but its commit found that another worker had processed it in the meantime.
+   * - The message was part of the call, but another worker had processed it in the meantime, or it was dropped.
    */
   endMessage({ record }: Message<string>, outcome: Outcome): void {
     const hadResult = this.results.delete(record);

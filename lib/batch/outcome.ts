@@ -8,7 +8,7 @@ export type Outcome = AcknowledgedOutcome | UnacknowledgedOutcome;
 export type AcknowledgedOutcome =
   | {
       readonly kind: 'done';
-      /** The message was processed before, so it had no effect this time. */
+      /** The message had no effect, because it was processed before or its tenant is closed. */
       readonly duplicate?: true;
       /** The id by which an inbox has recognized the duplicate. */
       readonly inboxId?: string;

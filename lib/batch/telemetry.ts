@@ -56,8 +56,6 @@ function createOutcomeEvent(
   const fields = { ...describeMessage(message), ...(key && { key }), at: endedAt };
   switch (outcome.kind) {
     case 'done': {
-      const tenant = outcome.closedTenant;
-      if (tenant) return { ...fields, kind: 'message-dropped', tenant };
       const duration = elapsed(startedAt, endedAt);
       if (!outcome.duplicate) return { ...fields, kind: 'message-done', duration };
       // A message that had no effect is reported in one of two ways:

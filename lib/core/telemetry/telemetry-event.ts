@@ -42,7 +42,8 @@ export interface TelemetryEvents {
    */
   'message-duplicate': MessageFields & { duration: Duration; inboxId: string };
   /**
-   * A message had no effect, because its job has moved on, or because the projections have already applied its event.
+   * A message had no effect, because its job has moved on, the projections have already applied its event, or it was
+   * dropped.
    */
   'message-repeated': MessageFields;
   /** A message of a queue with the setting `tenant` was deleted without a dead letter, because its `tenant` is closed. */

@@ -107,11 +107,13 @@ export async function requireOpenTenants(
   store: Store,
   jobs: readonly TenantFields[],
 ): Promise<void> {
-  const [tenant] = (await readClosures(store, jobs)).keys();
+  const closures = await readClosures(store, jobs);
+  const [tenant] = closures.keys();
   if (tenant === undefined) return;
+  const hasOpenTenants = jobs.some((job) => job.tenant !== undefined && !closures.has(job.tenant));
   throw permanent(
     'tenant-closed',
-    `tenant ${JSON.stringify(tenant)} is closed, so this call has saved nothing. To drop a closed tenant's messages, give their queue the setting "tenant". Elsewhere, catch this error. If the tenant has returned, reopen it, and repeat the call once it is open`,
-    { facts: { tenant } },
+    `tenant ${JSON.stringify(tenant)} is closed, so this call has saved nothing. Check jobs.getTenant first, and drop the work of a tenant that isn't open. A queue can instead drop such messages with its setting "tenant". If the tenant has returned, reopen it, and repeat the call once it is open`,
+    { facts: hasOpenTenants ? { tenant, hasOpenTenants } : { tenant } },
   );
 }

@@ -7,6 +7,7 @@ import {
   defineTable,
   minutes,
   type Queue,
+  seconds,
   tenantAction,
 } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
@@ -127,6 +128,50 @@ describe('a queue with the setting "tenant"', () => {
     await app.receive('acme/1');
 
     expect(app.listDeadLetters()).toEqual(['tenant-closed']);
+  });
+
+  it("keeps a message whose refused list also has an open tenant's job", async () => {
+    const app = await startApp(
+      defineQueue({
+        ...basics,
+        async handle({ body }, { jobs }) {
+          await jobs.submitMany(sync, [toRequest(body), request('other', 'shared')]);
+        },
+      }),
+    );
+
+    await app.receive('acme/1');
+
+    expect(app.listDeadLetters()).toEqual(['tenant-closed']);
+  });
+
+  it('waits for the calls that are under way before it drops a message', async () => {
+    const app = await startApp(
+      defineQueue({
+        ...basics,
+        async handle({ body }, { jobs }) {
+          const requests = [toRequest(body), request('other', 'slow')];
+          await Promise.all(requests.map((each) => jobs.submit(sync, each)));
+        },
+      }),
+    );
+    app.local.faults.slow('submit', seconds(3));
+
+    await app.receive('acme/1');
+
+    expect(app.listDropped()).toEqual(['acme']);
+    expect(await app.listJobs()).toEqual(['slow']);
+  });
+
+  it.each([
+    ['throws', () => JSON.parse('{')],
+    ['returns a number', () => 7 as never],
+  ])("fails an open tenant's message too if the function %s", async (_, broken) => {
+    const app = await startApp(defineQueue({ ...basics, tenant: broken, async handle() {} }));
+
+    await app.receive('other/1');
+
+    expect(app.listDeadLetters()).toEqual(['tenant-invalid']);
   });
 
   it('still handles the message that reopens a closed tenant', async () => {

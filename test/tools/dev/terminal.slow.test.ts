@@ -75,6 +75,30 @@ it('shows the inbox id of a duplicate that it has skipped', async () => {
   );
 });
 
+it("says once that a closed tenant's message was dropped", async () => {
+  await using project = await startProject(`
+    import * as v from 'valibot';
+    import { tenantAction } from 'lanekeeper';
+    const sync = defineJob({ name: 'sync', input: v.null(), tenant: () => 'acme', async run() {} });
+    async function handle({ body }, { jobs }) {
+      if (body === 'a-next') return;
+      await jobs.submit(tenantAction, { key: 'close', input: { tenant: 'acme', action: 'close' } });
+      while ((await jobs.getTenant('acme')).status === 'open') await new Promise((go) => setTimeout(go, 50));
+      await jobs.submit(sync, { key: body, input: null });
+    }
+    const own = defineQueue({ name: 'own', parse: String, tenant: () => 'acme', uses: [sync, tenantAction], handle });
+    export default { jobs: [sync], queues: [own] };`);
+  const listOutcomes = () => project.getEvents('outcome').filter(({ name }) => name === 'own');
+
+  for (const body of ['a-late', 'a-next']) await project.send('own.fifo', body);
+  await waitUntil(() => listOutcomes().some(({ outcome }) => outcome === 'succeeded'));
+
+  expect(listOutcomes().map(({ text }) => text)).toEqual([
+    expect.stringContaining('was dropped, because its tenant is closed'),
+    expect.stringContaining('succeeded'),
+  ]);
+});
+
 it('says how jobs and messages have ended, with only the frames of the user’s code', async () => {
   await using project = await startProject(`
     import * as v from 'valibot';
