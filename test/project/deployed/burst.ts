@@ -54,7 +54,11 @@ export async function runSchedule(backend: Backend, tenant: string) {
   await recordCalls(stackName).run(ofSubmitter, async () => {
     await jobs.schedule(indexJob, { key: tenant, cron: '* * * * *', input });
     await expect.poll(listSchedules, patiently).toMatchObject([{ key: tenant }]);
-    await expect.poll(listRuns, { timeout: 240_000, interval: 2_000 }).not.toEqual([]);
+    // If an invocation fails on a busy machine, its message stays hidden for minutes, and later runs are skipped.
+    await expect
+      .poll(() => jobs.list(indexJob, { tenant }).toArray(), { timeout: 600_000, interval: 2_000 })
+      .toContainEqual(expect.objectContaining({ status: 'succeeded' }));
+    await expect.poll(listRuns, patiently).not.toEqual([]);
     await jobs.unschedule(indexJob, tenant);
   });
   return { runs: await listRuns(), ofSubmitter };
