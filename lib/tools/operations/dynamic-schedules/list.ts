@@ -9,7 +9,7 @@ import { hasDynamicSchedules, narrowCatalog } from '../catalog.ts';
 import { checkJobName } from '../jobs/find-job.ts';
 import type { Call } from '../operation.ts';
 import type { Page } from '../page.ts';
-import { describeDynamicSchedule, listStaticSchedules, type ScheduleView } from '../schedules.ts';
+import { describeDynamicSchedules, listStaticSchedules, type ScheduleView } from '../schedules.ts';
 import type { JobSource } from '../source.ts';
 import { firstScheduleKey, readScheduleEntries, type ScheduleFilters } from './entries.ts';
 
@@ -61,16 +61,16 @@ async function listDynamicSchedules(
   const size = problem === undefined ? pageSizes.plain : pageSizes.search;
   const after = query.after?.startsWith(firstScheduleKey) ? query.after : undefined;
   const { kind, value: entries } = await readScheduleEntries(source, query, size, after);
-  const views = await Promise.all(
-    entries.map(async ({ rowId }) => {
-      const row = await readDynamicRow(source.backend.store, rowId);
-      // The index can lag, so we check the tenant in each schedule's own row.
-      const matches = row !== undefined && (tenant === undefined || row.tenant === tenant);
-      return matches ? [await describeDynamicSchedule(source, row)] : [];
-    }),
+  const rows = await Promise.all(
+    entries.map(({ rowId }) => readDynamicRow(source.backend.store, rowId)),
   );
+  // The index can lag, so we check the tenant in each schedule's own row.
+  const matching = rows
+    .filter((row) => row !== undefined)
+    .filter((row) => tenant === undefined || row.tenant === tenant);
+  const views = await describeDynamicSchedules(source, matching);
   // A schedule that is saved while we read can have its old entry in one place, and its new entry in another.
-  const items = [...new Map(views.flat().map((view) => [view.id, view])).values()];
+  const items = [...new Map(views.map((view) => [view.id, view])).values()];
   const next = kind === 'cut-off' ? entries.at(-1)?.incarnation : undefined;
   return { items, next, incomplete: [] };
 }
@@ -87,7 +87,8 @@ function hasProblem({ state, lost }: ScheduleView, problem: ScheduleQuery['probl
  */
 export async function readSchedule(source: JobSource, named: ScheduleName): Promise<ScheduleView> {
   const row = await findDynamicRow(source, named);
-  if (row !== undefined) return describeDynamicSchedule(source, row);
+  const [dynamic] = await describeDynamicSchedules(source, row ? [row] : []);
+  if (dynamic !== undefined) return dynamic;
   const { name, key } = named;
   const id = formatScheduleId(name, key);
   const narrowed = { ...source, catalog: narrowCatalog(source.catalog, name) };
