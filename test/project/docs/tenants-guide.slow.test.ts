@@ -9,11 +9,12 @@ import {
   minutes,
   type Queue,
   seconds,
+  type TenantActionInput,
   tenantAction,
 } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type Edit, loadExample, serve } from './examples.ts';
+import { type Edit, fakeServer, loadExample, serve } from './examples.ts';
 
 interface Order {
   readonly shopId: string;
@@ -283,5 +284,52 @@ describe('"Close, erase and reopen a tenant"', () => {
 
     expect(await app.getStatus()).toBe('open');
     expect(app.local.events(tenantAction)).toMatchObject([{ type: 'lanekeeper-tenant.succeeded' }]);
+  });
+});
+
+describe('"Erase a tenant from your own systems"', () => {
+  /** Submits an erasure and then a return of the same shop. The other service answers the deletion with `status`. */
+  async function eraseAndReopen(status = 200) {
+    const { sendOrder } = loadApp([]);
+    const { shopAction } = loadExample<{ shopAction: Job<string, TenantActionInput> }>(
+      'shop-action.ts',
+    );
+    const local = await startLocal({ jobs: [sendOrder, shopAction] });
+    onTestFinished(() => local[Symbol.asyncDispose]());
+    const requests = fakeServer(Response.json({ id: 'deletion-1' }, { status }));
+    for (const action of ['erase', 'reopen'] as const)
+      await local.jobs.submit(shopAction, { key: action, input: { tenant: 'ada', action } });
+    const getStatus = async () => (await local.jobs.getTenant('ada')).status;
+    return { local, shopAction, requests, getStatus };
+  }
+
+  it('deletes the data after the erasure, and then reopens the shop', async () => {
+    const { local, requests, getStatus } = await eraseAndReopen();
+
+    await local.clock.advance(hours(25));
+    expect(requests).toEqual([]);
+    await local.clock.advance(hours(22));
+
+    expect(requests).toMatchObject([{ id: 'deletions', body: '{"tenant":"ada"}' }]);
+    expect(await getStatus()).toBe('open');
+  });
+
+  it('keeps the shop closed while the deletion has failed', async () => {
+    const { local, requests, getStatus } = await eraseAndReopen(422);
+
+    await local.clock.advance(days(3));
+
+    expect(requests).toHaveLength(1);
+    expect(await getStatus()).toBe('erased');
+  });
+
+  it("deletes the job, which has the shop's id, after its retention", async () => {
+    const { local, shopAction } = await eraseAndReopen();
+
+    await local.clock.advance(days(35));
+    expect(await local.jobs.get(shopAction, 'erase')).toMatchObject({ status: 'succeeded' });
+    await local.clock.advance(days(5));
+
+    expect(await local.jobs.get(shopAction, 'erase')).toBeUndefined();
   });
 });
