@@ -304,13 +304,16 @@ describe('"Erase a tenant from your own systems"', () => {
   }
 
   it('deletes the data after the erasure, and then reopens the shop', async () => {
-    const { local, requests, getStatus } = await eraseAndReopen();
+    const { local, shopAction, requests, getStatus } = await eraseAndReopen();
 
     await local.clock.advance(hours(25));
     expect(requests).toEqual([]);
     await local.clock.advance(hours(22));
 
     expect(requests).toMatchObject([{ id: 'deletions', body: '{"tenant":"ada"}' }]);
+    expect(await local.jobs.get(shopAction, 'erase')).toMatchObject({
+      output: { notErased: expect.arrayContaining([expect.stringContaining('Dead letters')]) },
+    });
     expect(await getStatus()).toBe('open');
   });
 
